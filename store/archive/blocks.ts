@@ -14,13 +14,12 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { hex16 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import { FRAME_HEAD, sealFrame } from '../log/log-frames.js';
 import { BytesReader, makeWriter } from '../rows/varint.js';
 import type { ArchivedRevision, AuthChange, Stamp, UnwrittenRevision } from './types.js';
 
 export const ARCHIVE_FORMAT = 1;
-/** A block is closed after the record that makes its body reach this size. */
-const BODY_BYTES = 256 * 1024;
 /** The flags of a part. */
 const LATE = 1;
 const CONTINUED = 2;
@@ -71,7 +70,7 @@ export class BlockEncoder {
         const count = this.#writeContent(from === 0 ? leases : [], records, from);
         const continued = from + count < records.length;
         parts.push({ revision, time_ms: Math.floor(time_ms), late, user, from, count, continued });
-        if (this.#writer.length >= BODY_BYTES) {
+        if (this.#writer.length >= sliceSizes.archive_block_bytes) {
           yield this.#seal(parts, []);
           parts = [];
         }
@@ -90,7 +89,7 @@ export class BlockEncoder {
       body.number(ttl);
     }
     let next = from;
-    while (next < records.length && (next === from || body.length < BODY_BYTES)) {
+    while (next < records.length && (next === from || body.length < sliceSizes.archive_block_bytes)) {
       body.bytes(records.at(next) as Uint8Array);
       next++;
     }

@@ -5,6 +5,7 @@
  */
 import { hex16 } from '../../common/base/bytes.js';
 import { setNewest } from '../../common/base/set-newest.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { KnownChange, KnownState } from './divergence.js';
 import type { Disk } from '../engine/ports.js';
 import { findFrame, FRAME_HEAD, frameAt, payloadOf } from '../log/log-frames.js';
@@ -17,7 +18,6 @@ import { HASH_BYTES } from '../etcd-file/layout.js';
 
 export type ArchiveDisk = Pick<Disk, 'list' | 'size' | 'readPart'>;
 
-const READ_BYTES = 128 * 1024;
 const HASH_READ_BYTES = 512 * 1024;
 /** How much of a member's last file is compared with the store. */
 const END_REVISIONS = 64;
@@ -37,7 +37,8 @@ export async function* readBlocks(disk: ArchiveDisk, file: FoundFile, from: numb
   let bytes: Buffer = Buffer.alloc(0);
   /** Reads until `bytes` has this length, unless the file ends before. */
   const fill = async (length: number): Promise<void> => {
-    if (bytes.length < length) bytes = asBuffer(await disk.readPart(file.path, at, length + READ_BYTES));
+    if (bytes.length < length)
+      bytes = asBuffer(await disk.readPart(file.path, at, length + sliceSizes.archive_read_bytes));
   };
   const skip = (length: number): void => {
     at += length;
@@ -75,7 +76,7 @@ async function seek(disk: ArchiveDisk, file: FoundFile, revision: number): Promi
   };
   let low = 0;
   let high = revision > file.revision ? await disk.size(file.path) : 0;
-  while (high - low > READ_BYTES) {
+  while (high - low > sliceSizes.archive_read_bytes) {
     const middle = Math.floor((low + high) / 2);
     if (await isBefore(middle)) low = middle;
     else high = middle;

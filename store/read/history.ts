@@ -28,16 +28,12 @@ import { fetchLocations } from './records.js';
 import { type Change, eventOf, eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { KEY_COST_BYTES, newTally, pairCost, skippedRecordCost, type Tally } from '../../common/api/cost.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 
-/** Bytes scanned in one call, whether they match or not. */
-const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
 const PAGE_BYTES = 64 * 1024;
-/** Records may be as large as requests. */
-const RECORDS_PER_FETCH = 16;
-/** Ranges with more keys or changes than this are scanned, because using the index sorts them again on each call. */
-const SMALL = { keys: 2_000, changes: 256 };
-/** No rate limit counts the bytes that a scan skips. After this many, the index takes over for ranges up to `LARGE`. */
-const SKIPPED_BYTES_MAX = 64 * 1024;
+/** A range with more keys is scanned, because using the index sorts their changes again on each call. */
+const FEW_KEYS = 2_000;
+/** The index takes over from a scan that has skipped much, for ranges up to this size. */
 const LARGE = { keys: 20_000, changes: 10_000 };
 /** If more than one change in this many matches, a scan is cheaper than fetching each change. */
 const SPARSE = 16;
@@ -87,7 +83,8 @@ async function readPart(state: StoreState, request: HistoryRequest): Promise<His
   const end = before !== undefined && before.main <= revision ? before : { main: revision + 1, sub: 0 };
   const found = new Found(request, { main: from, sub }, compare(end, firstUnflushed) < 0 ? end : firstUnflushed);
   if (from < firstUnflushed.main) {
-    const histories = historiesOf(state, spans, from, SMALL);
+    const small = { keys: FEW_KEYS, changes: sliceSizes.history_sorted_changes };
+    const histories = historiesOf(state, spans, from, small);
     if (histories === null) await scan(state, spans, found);
     else await collectFromIndex(state, histories, found.start, found);
   }
@@ -172,7 +169,7 @@ function historiesOf(
   { index }: StoreState,
   spans: readonly Span[],
   from: number,
-  most: typeof SMALL,
+  most: typeof LARGE,
 ): readonly KeyHistory[] | null {
   const histories: KeyHistory[] = [];
   if (spans.every((span) => span.single)) {
@@ -201,8 +198,8 @@ async function collectFromIndex(
   const all: RevisionLocation[] = [];
   for (const history of histories) visitFrom(history, from, (location) => all.push(location));
   const locations = all.filter((each) => compare(each, start) >= 0 && compare(each, end) < 0).sort(compare);
-  for (let at = 0; at < locations.length; at += RECORDS_PER_FETCH) {
-    const some = locations.slice(at, at + RECORDS_PER_FETCH);
+  for (let at = 0; at < locations.length; at += sliceSizes.history_fetched_records) {
+    const some = locations.slice(at, at + sliceSizes.history_fetched_records);
     const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
     for (const [n, location] of some.entries()) {
       const record = records[n];
@@ -233,13 +230,13 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
     for (const [stored, record] of page) {
       const main = numberOfKey(stored);
       const sub = partOfKey(stored);
-      if (main !== last && scanned >= SCANNED_BYTES_MAX) {
+      if (main !== last && scanned >= sliceSizes.history_scanned_bytes) {
         found.stop = { main, sub };
         return;
       }
       last = main;
       inOrder(main, sub);
-      if (mayUseIndex && skipped_bytes >= SKIPPED_BYTES_MAX && skipped >= SPARSE * found.events.length) {
+      if (mayUseIndex && skipped_bytes >= sliceSizes.history_skipped_bytes && skipped >= SPARSE * found.events.length) {
         mayUseIndex = false;
         const histories = historiesOf(state, spans, main, LARGE);
         if (histories !== null) return collectFromIndex(state, histories, { main, sub }, found);
@@ -272,7 +269,7 @@ async function scanUnflushed(
   const first = countLeading(changes, (change) => compare(change, found.start) < 0);
   const last = countLeading(changes, (change) => compare(change, end) < 0);
   // After a reconnect, thousands of watchers of unchanged keys share one sort. A part of a revision is just scanned.
-  if (last - first > SMALL.changes && found.request.before === undefined) {
+  if (last - first > sliceSizes.history_sorted_changes && found.request.before === undefined) {
     const keys = await overlay.sortedKeys(end.main - 1, budget.pace);
     const isChanged = ({ from, to }: Span): boolean => keys.getRange(from, to, false, 1).length > 0;
     // [safety] After a flush, the sorted keys no longer cover `changes`.
@@ -313,7 +310,10 @@ function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: numb
 export async function readPage(state: StoreState, request: PageRequest): Promise<Page> {
   const { tally = newTally() } = request;
   const reading = { state, pace: state.budget.pace, share: UNCOUNTED, tally };
-  const options = { revision: resolveRevision(state.applied, request.revision), step_max: RECORDS_PER_FETCH };
+  const options = {
+    revision: resolveRevision(state.applied, request.revision),
+    step_max: sliceSizes.history_fetched_records,
+  };
   const after = request.after.length === 0 ? '' : `${toLatin1(request.after)}\0`;
   const kvs: KeyValue[] = [];
   let bytes = 0;

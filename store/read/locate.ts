@@ -15,8 +15,9 @@ import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { SortedKeys } from '../state/state-overlay.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
-import { FEW_KEYS, type Share } from '../state/read-budget.js';
+import type { Share } from '../state/read-budget.js';
 import { COUNTED_KEY_COST_BYTES, DELETED_KEY_COST_BYTES, KEY_COST_BYTES, type Tally } from '../../common/api/cost.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 
 /** One read, or one command that is being applied. */
 export interface Reading {
@@ -25,8 +26,6 @@ export interface Reading {
   readonly share: Share;
   readonly tally: Tally;
 }
-
-const SLICE_KEYS = 2_000;
 
 export function locateOne(state: StoreState, key: string, revision: number, withMetadata = false): Located | undefined {
   return locateIn(state, key, state.index.get(key, revision), revision, withMetadata);
@@ -64,14 +63,14 @@ interface Scan {
 export async function* scanKeys(
   { state, pace, share, tally }: Reading,
   range: Omit<KeyRange, 'single'>,
-  { revision, keys_max = Infinity, backward = false, withMetadata = false, step_max = SLICE_KEYS }: Scan,
+  { revision, keys_max = Infinity, backward = false, withMetadata = false, step_max = sliceSizes.scanned_keys }: Scan,
 ): AsyncGenerator<readonly Located[]> {
   const { index } = state;
   const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(revision, pace) : null;
   let { from, to } = range;
   let wanted = keys_max;
   let deleted = 0;
-  for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, step_max)) {
+  for (let most = sliceSizes.first_keys + 1; wanted > 0 && from < to; most = Math.min(8 * most, step_max)) {
     // Deleted keys are visited too, so the steps grow with their number.
     const step = Math.min(most, wanted + deleted);
     if (from !== range.from || to !== range.to) await pace(step);
@@ -174,8 +173,8 @@ async function countKeys({ state, pace, tally }: Reading, { from, to }: KeyRange
   let count = 0;
   for (let next = from; next < to;) {
     if (next !== from) await pace(limits.keys_per_turn_max);
-    const keys = changed?.getRange(next, to, false, SLICE_KEYS).map(([key]) => key) ?? [];
-    const end = keys.length < SLICE_KEYS ? to : (keys.at(-1) as string);
+    const keys = changed?.getRange(next, to, false, sliceSizes.scanned_keys).map(([key]) => key) ?? [];
+    const end = keys.length < sliceSizes.scanned_keys ? to : (keys.at(-1) as string);
     const slice = state.index.count(next, end, revision, limits.keys_per_turn_max);
     count += slice.count;
     tally.examined_bytes += COUNTED_KEY_COST_BYTES * slice.visited;

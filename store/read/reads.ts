@@ -33,10 +33,11 @@ import {
   returnsAllRows,
   rowsWanted,
 } from './range.js';
-import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
+import { cachedRecord, readRecords } from './records.js';
 import type { StoreState } from '../state/store-state.js';
 import { manyFromLatin1, toLatin1 } from '../rows/bytes.js';
 import { KEY_COST_BYTES, newTally, pairCost, type Tally } from '../../common/api/cost.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 
 type Revisions = Omit<StoreMark, 'index'>;
 
@@ -98,7 +99,7 @@ async function chosenRangeAt(reading: Reading, request: RangeRequest, current: n
   const located: Located[] = [];
   for (const { key } of chosen.kvs) {
     located.push(locateOne(reading.state, toLatin1(key), revision) as Located);
-    if (located.length % SLICE_RECORDS === 0) await reading.pace(SLICE_RECORDS);
+    if (located.length % sliceSizes.read_records === 0) await reading.pace(sliceSizes.read_records);
   }
   return { ...chosen, kvs: await readRecords(reading, located, true) };
 }
@@ -129,9 +130,9 @@ async function cachedRangeAt(
 export async function rangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
   const { count, located } = await locate(reading, request, request.revision > 0 ? request.revision : current);
   const rows = await readRecords(reading, located, needsValues(request));
-  if (rows.length <= SLICE_RECORDS) return finishRange(request, current as Revision, count, rows);
-  const finishing = finishLongRange(request, current as Revision, count, rows, SLICE_RECORDS);
-  return runInTurns(finishing, () => reading.pace(SLICE_RECORDS * RECORD_WORK));
+  if (rows.length <= sliceSizes.read_records) return finishRange(request, current as Revision, count, rows);
+  const finishing = finishLongRange(request, current as Revision, count, rows, sliceSizes.read_records);
+  return runInTurns(finishing, () => reading.pace(sliceSizes.read_records * RECORD_WORK));
 }
 
 /** Runs a read-only transaction. All its comparisons and ranges see the same revision. */

@@ -7,6 +7,7 @@ import type { KeyValue } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import { DamagedStateError } from '../errors.js';
 import type { RevisionLocation } from '../state/key-history.js';
 import { writeLatin1 } from '../rows/bytes.js';
@@ -14,12 +15,9 @@ import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { keyBytesOf, type Reading } from './locate.js';
 import type { Located } from './range.js';
-import { FEW_KEYS } from '../state/read-budget.js';
 
-/** Records fetched in one call: few at first, then as many as their size allows. */
-const RECORDS_PER_FETCH = 500;
+/** A fetch has few records at first, then as many as fit in this. */
 const BYTES_PER_FETCH = 2 * 1024 * 1024;
-export const SLICE_RECORDS = 2_000;
 
 /** The records in the order of `wanted`. Without `withValues`, a record has a value only if it came from memory. */
 export async function readRecords(
@@ -41,11 +39,11 @@ export async function visitRecords(
   withValues: boolean,
   visit: (kv: KeyValue, n: number) => void,
 ): Promise<void> {
-  const isFew = wanted.length <= FEW_KEYS;
+  const isFew = wanted.length <= sliceSizes.first_keys;
   let fillsCache: boolean | undefined;
-  let page = FEW_KEYS;
-  for (let first = 0; first < wanted.length; first += SLICE_RECORDS) {
-    const slice = wanted.slice(first, first + SLICE_RECORDS);
+  let page = sliceSizes.first_keys;
+  for (let first = 0; first < wanted.length; first += sliceSizes.read_records) {
+    const slice = wanted.slice(first, first + sliceSizes.read_records);
     if (!isFew) await pace(slice.length * RECORD_WORK);
     while (share.isBlocked) await share.released();
     const absent: number[] = [];
@@ -65,7 +63,7 @@ export async function visitRecords(
       from += page;
       const locations = some.map((n) => (wanted[n] as Located).location);
       while (share.isBlocked) await share.released();
-      share.reserve(Math.min(some.length, FEW_KEYS) * limits.request_bytes_max);
+      share.reserve(Math.min(some.length, sliceSizes.first_keys) * limits.request_bytes_max);
       const records = await (isFew ? fetchShared : fetchLocations)(state, locations);
       state.fetch_count++;
       fillsCache ??= state.cache.noteMiss(wanted.length);
@@ -76,7 +74,7 @@ export async function visitRecords(
         if (fillsCache) state.cache.set((wanted[n] as Located).key, kv);
       }
       const bytes = records.reduce((sum, kv) => sum + pairBytes(kv), 1);
-      page = Math.max(1, Math.min(RECORDS_PER_FETCH, Math.floor((some.length * BYTES_PER_FETCH) / bytes)));
+      page = Math.max(1, Math.min(sliceSizes.fetched_records, Math.floor((some.length * BYTES_PER_FETCH) / bytes)));
       const fetched_bytes = records.reduce((sum, kv) => sum + kv.value.length, 0);
       tally.examined_bytes += fetched_bytes;
       if (withValues) share.takeValues(fetched_bytes);

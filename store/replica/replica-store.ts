@@ -15,6 +15,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { EventBatch } from '../apply/apply-events.js';
 import type { DirectoryLock } from '../engine/directory-lock.js';
 import type { Disk, Engine, EngineFactory, EngineWrite } from '../engine/ports.js';
@@ -337,7 +338,6 @@ function writeOf(kv: KeyValue): EngineWrite {
   return { type: 'put', key, value: Buffer.concat([revision, encodeRecord({ tombstone: false, kv })]) };
 }
 
-const PAGE_KEYS = 2_000;
 const COUNTERS = 2 ** 21;
 
 /**
@@ -364,8 +364,8 @@ class CopyWriter {
 
   async add(kvs: readonly KeyValue[]): Promise<void> {
     this.#unwritten += kvs.length;
-    for (let at = 0; at < kvs.length; at += PAGE_KEYS) {
-      await this.engine.write(this.#writesOf(kvs.slice(at, at + PAGE_KEYS)), false);
+    for (let at = 0; at < kvs.length; at += sliceSizes.copy_page_keys) {
+      await this.engine.write(this.#writesOf(kvs.slice(at, at + sliceSizes.copy_page_keys)), false);
     }
     this.#unwritten -= kvs.length;
   }

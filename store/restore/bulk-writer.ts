@@ -1,7 +1,6 @@
 /** Unsynced writes in batches: the engine writes one batch while the caller gathers the next. */
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
-
-const BATCH_BYTES = 512 * 1024;
 
 export class BulkWriter {
   #batch: EngineWrite[] = [];
@@ -15,7 +14,7 @@ export class BulkWriter {
 
   /** The batch should be sent. */
   get isFull(): boolean {
-    return this.#bytes >= BATCH_BYTES;
+    return this.#bytes >= sliceSizes.restore_batch_bytes;
   }
 
   add(write: EngineWrite): void {

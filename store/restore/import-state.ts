@@ -10,6 +10,7 @@ import { createHash } from 'node:crypto';
 import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import { REVISION_JUMP } from '../../common/revision-clock.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
 import type { HistoryCursor } from '../etcd-file/history-cursor.js';
@@ -53,8 +54,6 @@ interface Import {
   /** The current keys that have a lease, with its id in the file. */
   readonly attached: Map<string, bigint>;
 }
-
-const PAGE_BYTES = 64 * 1024;
 
 /** `step` is called between batches, and may throw to cancel. */
 export async function importState(
@@ -160,7 +159,7 @@ async function writeKeys({ writer, changes, leases, attached }: Import, engine: 
       if (to === undefined) orphans.push(locationAt(history, Infinity) as RevisionLocation);
       else for (const write of moveWrites(key, { from: 0n, to })) writer.add(write);
     }
-    if (page.bytes < PAGE_BYTES) continue;
+    if (page.bytes < sliceSizes.restore_page_bytes) continue;
     // `page` is shared within the process, so it must be empty before each await.
     endPage();
     if (writer.isFull) await writer.send();

@@ -7,6 +7,7 @@ import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { ArchivedLease, ArchivedRevision, RevisionRange } from '../archive/types.js';
 import type { Engine } from '../engine/ports.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
@@ -17,7 +18,6 @@ import { type Imported, importState } from './import-state.js';
 
 /** The TTL of a lease that had ended before its keys were archived. [safety] A lock without a lease never expires. */
 export const UNKNOWN_TTL_MS = 60_000;
-const BATCH_CHANGES = 1_024;
 const BATCH_BYTES = 1024 * 1024;
 
 export interface PastSource {
@@ -127,7 +127,7 @@ async function* changesUpTo(
     batch.push(change);
     bytes += change.kv.key.length + change.kv.value.length;
   };
-  const isFull = (): boolean => batch.length >= BATCH_CHANGES || bytes >= BATCH_BYTES;
+  const isFull = (): boolean => batch.length >= sliceSizes.restore_read_changes || bytes >= BATCH_BYTES;
   const take = async (): Promise<PastChange[]> => {
     if (clock) await new Promise<void>((resolve) => clock.soon(resolve));
     bytes = 0;

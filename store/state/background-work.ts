@@ -7,6 +7,7 @@
 import { QuorateError } from '../../common/api/errors.js';
 import { type Clock, sleep } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { EngineWrite } from '../engine/ports.js';
 import type { KvStatus } from '../ports.js';
 import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from '../rows/keys.js';
@@ -122,10 +123,6 @@ async function measure(state: StoreState, work: BackgroundWork, clock: Clock): P
   work.stuck_bytes = Math.min(work.stuck_bytes, free_bytes, isStale ? used_bytes * OVERHEAD_SHARE_MAX : Infinity);
 }
 
-/** Index pages alternate with flushes. Smaller pages would fall behind heavy writes, leaving a long journal. */
-const PAGE_BYTES = 256 * 1024;
-const KEYS_PER_STEP = 100;
-
 /** Whether the journal is long enough to be worth a checkpoint, which rewrites every page. */
 const isCheckpointDue = (state: StoreState, journal_bytes_min: number): boolean =>
   state.journal_bytes > Math.max(journal_bytes_min, state.base.page_bytes);
@@ -147,8 +144,8 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
     if (state.closed) return;
     next = await state.inTurn(async () => {
       let following = next;
-      while (following !== undefined && page.bytes < PAGE_BYTES) {
-        following = state.index.visit(following, PAST_LAST_KEY, KEYS_PER_STEP, (key, history) =>
+      while (following !== undefined && page.bytes < sliceSizes.index_page_bytes) {
+        following = state.index.visit(following, PAST_LAST_KEY, sliceSizes.index_page_step_keys, (key, history) =>
           page.add(key, history),
         );
       }

@@ -7,6 +7,7 @@
  * the index without reading any value. A change is addressed by its revision, `main`, and its place in it, `sub`.
  */
 import { invariant } from '../../common/base/invariant.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import { BytesReader, makeWriter } from '../rows/varint.js';
 import type { KeyHistory } from './key-history.js';
 import type { KeyIndex } from './key-index.js';
@@ -101,8 +102,6 @@ function replayChange(reader: BytesReader, index: KeyIndex): void {
   index.add({ key, main, sub: Math.floor(flags / 2), tombstone }, create, version);
 }
 
-/** Sorting more of the journal at once groups more changes by leaf, but takes more memory. */
-const SORTED_BYTES = 16 * 1024 * 1024;
 /** The leaves of this many changes fit in the processor's cache together, so their order does not matter. */
 const UNSORTED_CHANGES_MAX = 64;
 
@@ -117,7 +116,7 @@ export class JournalReplay {
 
   constructor(
     private readonly index: KeyIndex,
-    private readonly sorted_bytes = SORTED_BYTES,
+    private readonly sorted_bytes = sliceSizes.journal_sorted_bytes,
   ) {}
 
   /** The row's changes may be missing from the index until `flush` is called. */

@@ -10,6 +10,7 @@
  * and a key is *alive* unless its last change deleted it.
  */
 import type { KeyValue } from '../../common/api/store-types.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import {
   isAliveAt,
   isDeleted,
@@ -23,8 +24,6 @@ import { readLatin1, writeLatin1 } from '../rows/bytes.js';
 import { readVarint, varintBytes, writeVarint } from '../rows/varint.js';
 
 const BUFFER_BYTES = 4096;
-/** Less than the buffer, so that the entry which fills a leaf seldom needs a larger buffer. */
-const FULL_BYTES = BUFFER_BYTES - 384;
 /** A packed history is decoded at each lookup and rewritten at each change. */
 const PACKED_NUMBERS_MAX = 16;
 
@@ -66,7 +65,7 @@ export class Leaf {
 
   /** How full the leaf is. It is split when this exceeds 1. */
   get fill(): number {
-    return this.bytes / FULL_BYTES;
+    return this.bytes / sliceSizes.index_leaf_bytes;
   }
 
   /** The slot of the first key that is not below `key`. */

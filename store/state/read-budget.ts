@@ -3,6 +3,7 @@ import { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { makePace, type Pace } from '../../common/base/time-slices.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 
 export interface ReadBudget {
   enter(): Share & { leave(): void };
@@ -39,9 +40,6 @@ export interface ReadLimits {
   readonly reads_bytes_max: number;
   readonly request_memory_bytes_max: number;
 }
-
-/** A read of up to this many keys does not wait for large reads. */
-export const FEW_KEYS = 16;
 
 const MiB = 1024 * 1024;
 const WOKEN_AT_ONCE = 32;
@@ -91,7 +89,9 @@ class CountedShare implements Share {
     const { bytes, bounds } = this.pool;
     if (bytes <= bounds.reads_bytes_max) return false;
     const oldest = oldestIn(this.pool) ?? this;
-    return oldest !== this && (this.#keys > FEW_KEYS || bytes - oldest.#bytes > 2 * bounds.reads_bytes_max);
+    return (
+      oldest !== this && (this.#keys > sliceSizes.first_keys || bytes - oldest.#bytes > 2 * bounds.reads_bytes_max)
+    );
   }
 
   released(): Promise<void> {

@@ -12,6 +12,7 @@ import type { Eventually } from '../../common/base/eventually.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import { manyFromLatin1 } from '../rows/bytes.js';
 import type { LeaseTable } from '../tables/lease-table.js';
 import { type Change, eventOf, tombstoneOf } from './revision-record.js';
@@ -20,8 +21,6 @@ export type SortedKeys = SortedBTree.default<string, undefined>;
 
 // The package is CommonJS, so its class is the `default` property of Node's default import.
 const noKeys = (): SortedKeys => new SortedBTree.default();
-
-const SLICE_KEYS = 1_000;
 
 /** Only the first put of a generation can add a key to the index. */
 const indexBytes = ({ key, kv }: Change): number => (kv.version === 1 ? newKeyBytes(key.length) : memoryCosts.change);
@@ -74,7 +73,7 @@ export class StateOverlay {
   /** The keys with unflushed changes up to `revision`. It may also contain keys of later or just flushed changes. */
   sortedKeys(revision: number, pace: Pace): Eventually<SortedKeys> {
     while ((this.unflushed[this.#sorted_count]?.main ?? Infinity) <= revision) {
-      const some = this.unflushed.slice(this.#sorted_count, this.#sorted_count + SLICE_KEYS);
+      const some = this.unflushed.slice(this.#sorted_count, this.#sorted_count + sliceSizes.unflushed_keys);
       for (const { key } of some) this.#sorted.set(key, undefined);
       this.#sorted_count += some.length;
       const turn = pace(some.length);

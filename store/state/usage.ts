@@ -6,6 +6,7 @@
  */
 import { memoryCosts } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
@@ -16,7 +17,6 @@ export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
 
 /** Rows are read in portions of about this size. */
 const READ_BYTES = 1024 * 1024;
-const FIRST_READ_ROWS = 8;
 const READ_ROWS_MAX = 256;
 
 export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState): number {
@@ -57,7 +57,7 @@ export async function measureRecords(
   visit: (record: Uint8Array) => void,
 ): Promise<RecordCounts> {
   const counts = { records: 0, record_bytes: 0 };
-  let portion = FIRST_READ_ROWS;
+  let portion = sliceSizes.swept_first_records;
   for (let at = 0; at < keys.length;) {
     const records = await engine.getMany(keys.slice(at, at + portion));
     at += portion;

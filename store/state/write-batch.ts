@@ -19,6 +19,7 @@
 import type { StoredConfiguration } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
 import { journalPrefix, numberKey, numberPartKey } from '../rows/keys.js';
 import { moveWrites } from '../tables/lease-table.js';
@@ -49,16 +50,12 @@ export const emptyPending = (): Pending => ({
   bytes: 0,
 });
 
-/** Changes are encoded, and added to the key index, in slices of this much work. */
-const SLICE_WORK = 2_500;
-/** A part of a flush ends once it has this size. */
-const PART_BYTES = 8 * 1024 * 1024;
 /** About what a change takes in a batch, besides its record's key and value, and its key in the journal. */
 const CHANGE_BYTES = 64;
 
 function endOfPart(changes: readonly Change[], from: number): number {
   let end = from;
-  for (let bytes = 0; end < changes.length && bytes < PART_BYTES; end++) {
+  for (let bytes = 0; end < changes.length && bytes < sliceSizes.flush_part_bytes; end++) {
     const { key, kv } = changes[end] as Change;
     bytes += CHANGE_BYTES + pairBytes(kv) + key.length;
   }
@@ -70,7 +67,7 @@ async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): Asyn
   while (to < changes.length) {
     const from = to;
     let work = 0;
-    while (to < changes.length && work < SLICE_WORK) {
+    while (to < changes.length && work < sliceSizes.flush_work) {
       work += RECORD_WORK + workOfBytes(pairBytes((changes[to] as Change).kv));
       to++;
     }

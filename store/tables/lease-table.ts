@@ -15,6 +15,7 @@ import { memoryCosts } from '../../common/api/memory.js';
 import { compareNames } from '../../common/api/ranges.js';
 import { invariant } from '../../common/base/invariant.js';
 import { WAITING_TTL_MS } from '../../common/operations/lock-transactions.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import type { LeaseChange } from '../ports.js';
 import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';
@@ -31,13 +32,11 @@ export interface Move {
 const BTree = SortedBTree.default;
 type SortedKeys = InstanceType<typeof BTree<string, undefined>>;
 
-const SLICE_KEYS = 1_000;
-
 function* slicesOf(keys: Iterable<string>): Iterable<readonly string[]> {
   let slice: string[] = [];
   for (const key of keys) {
     slice.push(key);
-    if (slice.length < SLICE_KEYS) continue;
+    if (slice.length < sliceSizes.lease_keys) continue;
     yield slice;
     slice = [];
   }

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { FEW_KEYS, makeReadBudget, type Share } from '../../store/state/read-budget.js';
+import { sliceSizes } from '../../common/slice-sizes.js';
+import { makeReadBudget, type Share } from '../../store/state/read-budget.js';
 import type { Engine } from '../../store/engine/ports.js';
 import { memoryStore } from '../support/memory-store.js';
 import { withEngine } from './engine/with-engine.js';
@@ -19,7 +20,7 @@ const MiB = 1024 * 1024;
 test('beyond the bound only the oldest read goes on, and the others once it has left', async () => {
   const budget = makeReadBudget(eagerClock, { ...limits, reads_bytes_max: 100 * MiB });
   const [first, second, third] = [budget.enter(), budget.enter(), budget.enter()];
-  for (const share of [first, second, third]) share.takeKeys(FEW_KEYS + 1, 0);
+  for (const share of [first, second, third]) share.takeKeys(sliceSizes.first_keys + 1, 0);
   const order: string[] = [];
   const take = async (name: string, share: Share, mebibytes: number): Promise<void> => {
     while (share.isBlocked) await share.released();

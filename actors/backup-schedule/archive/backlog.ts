@@ -4,6 +4,7 @@
  * stamp was dropped too, the revision is marked as *late*: its time is only an upper bound.
  */
 import { pairBytes } from '../../../common/api/sizes.js';
+import { sliceSizes } from '../../../common/slice-sizes.js';
 import type { AppliedCommand, KeyChange } from '../../../store/apply/applied-command.js';
 import type { ArchivedLease, UnwrittenRevision, Stamp } from '../../../store/archive/types.js';
 import { encodeRecord } from '../../../store/state/revision-record.js';
@@ -16,12 +17,9 @@ const BYTES_MAX = 32 * 1024 * 1024;
 const CHANGE_BYTES = 256;
 /** Once this many revisions wait, further revisions are not kept at all. */
 const STAMPS_MAX = 200_000;
-/** A batch ends with the revision that reaches this size. */
-const BATCH_BYTES = 4 * 1024 * 1024;
 const WHOLE_HISTORY = {
   ranges: [{ key: Uint8Array.of(0), range_end: Uint8Array.of(0) }],
   prev_kv: false,
-  bytes_max: BATCH_BYTES,
   revisions_max: Infinity,
   in_parts: true,
 };
@@ -88,7 +86,7 @@ export class Backlog {
     if (inMemory > first) return this.#readStore(first, Math.min(last, inMemory - 1));
     const batch: UnwrittenRevision[] = [];
     let bytes = 0;
-    for (let revision = first; revision <= last && bytes < BATCH_BYTES; revision++) {
+    for (let revision = first; revision <= last && bytes < sliceSizes.archive_batch_bytes; revision++) {
       const waiting = this.#waiting.get(revision);
       if (!waiting?.changes) break;
       batch.push(toRevision(waiting, waiting.changes));
@@ -127,7 +125,13 @@ export class Backlog {
       // A read that continues the first revision ends with it.
       const upTo = sub === 0 ? last : first;
       const before = { main: upTo + 1, sub: 0 };
-      const part = await kv.history({ ...WHOLE_HISTORY, from: first, sub, before });
+      const part = await kv.history({
+        ...WHOLE_HISTORY,
+        bytes_max: sliceSizes.archive_batch_bytes,
+        from: first,
+        sub,
+        before,
+      });
       for (const { revision, events } of part.revisions) {
         const changes = found.getOrInsert(revision, []);
         for (const { event } of events) changes.push({ ...event, tombstone: event.type === 'delete' });
