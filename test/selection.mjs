@@ -12,6 +12,7 @@ const standard = [
   'deploy/files.',
   'inspector/chart.',
   'model-check/near-starts.',
+  'model/',
   'promises.',
   'replica/',
   'server/config.',

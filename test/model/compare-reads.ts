@@ -4,9 +4,9 @@ import { QuorateError, errors } from '../../common/api/errors.js';
 import type { KeyValue, RangeRequest, StoreEvent } from '../../common/api/store-types.js';
 import type { KeyRange, WatchEvent } from '../../common/api/watch-types.js';
 import type { MvccStore } from '../../store/mvcc.js';
-import { isInRange, type KvModel, pairAt, range } from './kv-model.js';
-import { ALL, bytesOf, plain, rangeRequest, txnRequest } from '../store/kv-steps.js';
-import { oneOf, type Random, randomRange } from '../store/random-operations.js';
+import { isInRange, type KvModel, pairAt, range, step } from './kv-model.js';
+import { ALL, bytesOf, plain, rangeRequest, txn, txnRequest } from '../store/kv-steps.js';
+import { LEASES, oneOf, type Random, randomCompare, randomRange } from '../store/random-operations.js';
 
 /** What a store must show. */
 export interface Expected {
@@ -19,6 +19,16 @@ const RANGES = [[span('\0', '\0')], [span('c', 'd')], [span('c', '')], [span('a'
 const isInAny = (key: Uint8Array, ranges: readonly KeyRange[]): boolean => ranges.some((each) => isInRange(key, each));
 const recentRevision = ({ revision, compact_revision }: KvModel, random: Random): number =>
   Math.max(1, compact_revision, revision - random(13));
+
+/** Most keys and no filter, so that the store counts them, or reads only as many as it needs from one end. */
+const wideRange = (random: Random): RangeRequest =>
+  rangeRequest(oneOf(random, ['a', 'b']), {
+    range_end: oneOf(random, [ALL, 'e']),
+    limit: random(6),
+    sort_order: oneOf(random, ['none', 'descend'] as const),
+    sort_target: oneOf(random, ['key', 'key', 'create', 'value'] as const),
+    keys_only: random(3) === 0,
+  });
 
 async function compareRange(store: MvccStore, model: KvModel, request: RangeRequest): Promise<void> {
   const expected = range(model, request);
@@ -35,6 +45,25 @@ async function compareRange(store: MvccStore, model: KvModel, request: RangeRequ
   }
   const [alone, inTxn] = await Promise.all([store.range(request), store.read(txnRequest([], [{ range: request }]))]);
   assert.deepEqual(plain([alone, inTxn.responses]), plain([expected, [{ range: expected }]]));
+}
+
+/** The operand is a field of one of the first keys, so that a later key often decides. */
+async function compareComparison(store: MvccStore, model: KvModel, random: Random): Promise<void> {
+  const { kvs } = range(model, rangeRequest(ALL, { range_end: ALL })) as { kvs: readonly KeyValue[] };
+  const command = txn([{ ...randomCompare(random, model.revision), ...kvs[random(3)], range_end: ALL }], []);
+  const { decision } = step(model, command);
+  assert.deepEqual(plain({ type: 'txn', body: await store.read(command.txn) }), plain(decision));
+}
+
+/** For a store at rest: reads beside these would share their work, and the keys of a lease have no revision. */
+export async function compareLoneReads(store: MvccStore, { model }: Expected): Promise<void> {
+  const all = rangeRequest(ALL, { range_end: ALL, keys_only: true });
+  assert.deepEqual(plain(await store.range(all)), plain(range(model, all)));
+  const { kvs } = range(model, all) as { kvs: readonly KeyValue[] };
+  for (const id of LEASES) {
+    const attached = kvs.filter(({ lease }) => lease === id).map(({ key }) => key);
+    assert.deepEqual(plain(await store.leaseKeys(id)), plain(attached));
+  }
 }
 
 async function comparePages(store: MvccStore, { model }: Expected, random: Random): Promise<void> {
@@ -94,7 +123,9 @@ async function compareKeyChanges(store: MvccStore, { model, events }: Expected, 
 /** Starts each kind of read. All must show what is expected, whatever happens to the store before they finish. */
 export function compareReads(store: MvccStore, expected: Expected, random: Random): Promise<unknown> {
   const { model } = expected;
-  const ranges = [1, 2, 3].map(() => compareRange(store, model, randomRange(random, model.revision)));
+  const requests = [randomRange(random, model.revision), randomRange(random, model.revision), wideRange(random)];
+  const ranges = requests.map((request) => compareRange(store, model, request));
+  const comparison = compareComparison(store, model, random);
   const searches = [comparePages, compareHistory, compareKeyChanges].map((compare) =>
     compare(store, expected, random).catch((error: unknown) => {
       // A search of the history gives up if a compaction overtakes it.
@@ -102,5 +133,5 @@ export function compareReads(store: MvccStore, expected: Expected, random: Rando
       if (!(isOvertaken && error instanceof QuorateError)) throw error;
     }),
   );
-  return Promise.all([...ranges, ...searches]);
+  return Promise.all([...ranges, comparison, ...searches]);
 }

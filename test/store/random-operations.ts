@@ -9,6 +9,8 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../common/api/store-types.js';
+import { userBy } from '../../common/api/principal.js';
+import { PERMISSION_TYPES } from '../../common/auth/accounts.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { ALL, beginTimeline, compact, compare, deleteRequest, put, putRequest, rangeRequest, txn } from './kv-steps.js';
 
@@ -63,7 +65,7 @@ const randomDelete = (random: Random): Extract<TxnOperation, { delete: unknown }
   delete: deleteRequest(keyOf(random), { range_end: endOf(random), prev_kv: chance(random, 2) }),
 });
 
-const randomCompare = (random: Random, revision: number): Compare =>
+export const randomCompare = (random: Random, revision: number): Compare =>
   compare(
     '',
     oneOf<CompareTarget>(random, ['version', 'create', 'mod', 'value', 'lease']),
@@ -101,10 +103,10 @@ export function randomOperation(random: Random, revision: number): CommandBody {
   return { type: 'compact', revision: random(revision + 2) };
 }
 
-const LEASES = [1n, 2n, 2n ** 60n, -3n];
+export const LEASES = [1n, 2n, 2n ** 60n, -3n];
 
 /** Also changes the store's other tables: leases, timelines and roles. */
-export function randomCommand(random: Random, revision: number): CommandBody {
+function randomCommand(random: Random, revision: number): CommandBody {
   const id = oneOf(random, LEASES);
   const kind = random(40);
   if (kind < 3) return { type: 'lease.grant', id, ttl_ms: 1_000 * (1 + random(60)) };
@@ -123,4 +125,58 @@ export function randomCommand(random: Random, revision: number): CommandBody {
     );
   if (kind < 18) return compact(revision - random(3));
   return randomOperation(random, revision);
+}
+
+/** It often moves several keys to a lease, so that few stores are empty and few leases idle. */
+function randomLeaseCommand(random: Random): CommandBody {
+  const id = oneOf(random, [1n, -3n]);
+  const kind = random(10);
+  if (kind < 3) return { type: 'lease.grant', id, ttl_ms: 1_000 * (1 + random(60)) };
+  if (kind < 4) return { type: 'lease.revoke', id, expired: chance(random, 2) };
+  if (kind < 5) return { type: 'lease.checkpoint', leases: [{ id, remaining_ms: random(1_000) }] };
+  const lease = kind < 9 ? id : 0n;
+  const puts = keys.filter(() => chance(random, 2)).map((key) => put(key, `v${random(7)}`, { lease }));
+  return txn([], puts);
+}
+
+/** It may do everything whenever auth is enabled. */
+export const ROOT_USER = userBy('certificate', 'root');
+
+/** After these, auth can be enabled. */
+export const ADD_ROOT: readonly CommandBody[] = [
+  { type: 'auth.useradd', name: 'root', hash: 'hash', no_password: false },
+  { type: 'auth.usergrantrole', name: 'root', role: 'root' },
+];
+
+/** Any change of users and roles. */
+export function randomAuthCommand(random: Random): CommandBody {
+  const name = oneOf(random, ['ann', 'bob', 'zoë']);
+  const role = oneOf(random, ['r0', 'r1']);
+  const range = { key: oneOf(random, keys.slice(-2)), range_end: oneOf(random, [new Uint8Array(0), ALL]) };
+  const hash = `hash ${random(1_000)}`;
+  const no_password = chance(random, 4);
+  const additions: CommandBody[] = [
+    { type: 'auth.useradd', name, hash: no_password ? '' : hash, no_password },
+    { type: 'auth.usergrantrole', name, role },
+    { type: 'auth.roleadd', name: role },
+    { type: 'auth.rolegrantpermission', role, access: oneOf(random, PERMISSION_TYPES), ...range },
+  ];
+  return oneOf<CommandBody>(random, [
+    ...additions,
+    ...additions,
+    { type: 'auth.userdelete', name },
+    { type: 'auth.userchangepassword', name, hash },
+    { type: 'auth.userrevokerole', name, role },
+    { type: 'auth.roledelete', role },
+    { type: 'auth.rolerevokepermission', role, ...range },
+    { type: 'auth.enable' },
+    { type: 'auth.disable' },
+  ]);
+}
+
+/** A command of any type. Only `ROOT_USER` can make them all, because they may enable auth. */
+export function anyCommand(random: Random, revision: number): CommandBody {
+  const kind = random(10);
+  if (kind < 3) return randomAuthCommand(random);
+  return kind < 5 ? randomLeaseCommand(random) : randomCommand(random, revision);
 }

@@ -1,7 +1,7 @@
 /** A data directory in memory for a replica of the prefix `c`. */
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import type { KvStore } from '../../../store/ports.js';
 import { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { PagedEngines } from '../../model/store-content.js';
 import { memoryDisk } from '../engine/memory-disk.js';
 import { bytesOf, clusterOf, eagerClock } from '../kv-steps.js';
 
@@ -10,7 +10,7 @@ export const HELD = { key: bytesOf('c'), range_end: bytesOf('d') };
 
 export function memoryDirectory() {
   const lock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
-  const parts = { disk: memoryDisk(), engines: new MemoryEngineFactory(), lock };
+  const parts = { disk: memoryDisk(), engines: new PagedEngines(), lock };
   const open = (given: Partial<Parameters<typeof ReplicaStore.open>[0]> = {}) =>
     ReplicaStore.open({ ...parts, clock: eagerClock, cluster_name: 'kept', prefixes: [HELD.key], ...given });
   return { ...parts, open };
