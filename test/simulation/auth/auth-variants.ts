@@ -17,7 +17,6 @@ import { replace } from '../../model/replace.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 import { seeing, withPort } from '../variants/broken-members.js';
 import type { ClusterVariant } from '../variants/cluster-variants.js';
-import { playRevocations } from './revocations.js';
 import * as scripts from './rule-scripts.js';
 import { withPorts } from './scene.js';
 
@@ -46,6 +45,13 @@ const checkedOnArrival = trusting(
     request.op === 'kv.put' &&
     deny(kv, principal, (key, { has }) => has('write', key), single(request.body.key)) === null,
 );
+
+const withCurrentPassword = onArrival((pending, kv) => {
+  const { principal } = pending;
+  if (principal.type !== 'user') return pending;
+  const { password_revision } = kv.auth.users.get(principal.name) ?? principal;
+  return { ...pending, principal: { ...principal, password_revision } };
+});
 
 const watchersCheckedOnce = rewriting<WatchHubMessage>('watchHub', (message, kv) => {
   if (message.type !== 'opened' || deny(kv, message.principal, mayReadAll, message.opening.create)) return message;
@@ -84,29 +90,36 @@ const withoutFormatGate = rewriting<RequestsMessage>('requests', (message) =>
     : message,
 );
 
-type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play' | 'check'>;
+type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play' | 'focus' | 'check'>;
 
 const variants: readonly AuthVariant[] = [
   {
     name: 'rights of a write checked on arrival',
     breaks: 'a write that was allowed at admission is applied without a check',
     twist: checkedOnArrival,
-    play: playRevocations,
-    check: 'no write succeeds after the revocation of its right',
+    focus: 'accounts',
+    check: 'nothing succeeds without its right',
   },
   {
     name: 'read before the check of rights',
     breaks: 'a single key is served to everybody',
     twist: trusting(({ request }) => request.op === 'kv.range' && request.body.range_end.length === 0),
-    play: playRevocations,
-    check: 'no read succeeds after the revocation of its right',
+    focus: 'accounts',
+    check: 'nothing succeeds without its right',
   },
   {
     name: 'watcher outlives its right',
     breaks: "a watcher's right is checked only when it is created",
     twist: watchersCheckedOnce,
-    play: playRevocations,
-    check: 'no event is delivered after the revocation of its right',
+    focus: 'accounts',
+    check: 'no event is delivered without its right',
+  },
+  {
+    name: 'token outlives its password',
+    breaks: "a token counts as one of its user's current password",
+    twist: withCurrentPassword,
+    focus: 'accounts',
+    check: 'nothing succeeds without its right',
   },
   {
     name: 'token judged by an older state',
@@ -115,8 +128,8 @@ const variants: readonly AuthVariant[] = [
       ...pending,
       principal: principal.type === 'user' ? { ...principal, index: 0 } : principal,
     })),
-    play: scripts.playNewToken,
-    check: 'a new token holds at a member that lags',
+    focus: 'accounts',
+    check: 'nothing is refused to who has the right',
   },
   {
     name: "user left out of a request's digest",

@@ -1,7 +1,7 @@
 /** A script for each safety rule of users and roles that random faults do not reach. */
 import type { ClientAddresses } from '../../../common/api/members.js';
 import { errors } from '../../../common/api/errors.js';
-import { ANONYMOUS, principalOf, userBy } from '../../../common/api/principal.js';
+import { ANONYMOUS, userBy } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';
 import type { AuthTable } from '../../../store/tables/auth-table.js';
 import type { ClientApiHandlers } from '../../../transport/ports/client-api.js';
@@ -11,35 +11,9 @@ import { must } from '../checks/failure.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 import { announced, volunteer } from '../members/machines.js';
 import { type Scene, scripted } from '../members/scene.js';
-import {
-  enableAuth,
-  grant,
-  type Hold,
-  localRead,
-  passwordOf,
-  scriptedWithHolds,
-  send,
-  textOf,
-  withPorts,
-} from './scene.js';
+import { enableAuth, grant, type Hold, localRead, scriptedWithHolds, send, textOf, withPorts } from './scene.js';
 
 const failureOf = (s: Scene, work: Promise<unknown>): Promise<string> => s.done(work.then(() => 'ok', String));
-
-/** The member has not heard of the user yet when the token arrives. */
-export const playNewToken = scriptedWithHolds(async (s, hold) => {
-  const { leader, one } = s.first;
-  const root = await enableAuth(s);
-  await s.level(s.cluster.members);
-  const release = hold(one.name);
-  await s.done(root.auth.userAdd('new', passwordOf('new')).then(() => grant(root, 'new', 'key')));
-  const login = { op: 'auth.authenticate', body: { name: 'new', password: passwordOf('new') } } as const;
-  const { result } = (await s.done(send(leader, ANONYMOUS, login))) as { result: { body: { token: string } } };
-  const read = send(one, principalOf(result.body.token), localRead('key'));
-  await s.pass(100);
-  release();
-  const answer = textOf(await s.done(read));
-  must(answer === 'ok', 'a new token holds at a member that lags', { answer });
-});
 
 export const playBorrowedId = scripted(async (s) => {
   const root = await enableAuth(s, 'owner', 'other');

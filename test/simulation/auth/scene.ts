@@ -13,7 +13,7 @@ import { type Scene, scripted } from '../members/scene.js';
 
 export const passwordOf = (name: string): string => `the password of ${name}`;
 
-export const login = (s: Scene, username: string, timeoutMs = 10_000): Promise<Client> =>
+const login = (s: Scene, username: string, timeoutMs = 10_000): Promise<Client> =>
   s.done(connectClient(s.cluster, timeoutMs, { username, userPassword: passwordOf(username) }));
 
 /** Adds root and these users, enables auth, and returns root's client. */

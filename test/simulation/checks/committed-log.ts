@@ -36,6 +36,7 @@ export interface Truth {
   readonly state: State;
   /** Whole pairs, leases and events. `state` has only what the search for an order needs. */
   readonly model: StoreModel;
+  readonly auth: AuthModel;
   readonly promises: LeasePromises;
   /**
    * The revision that a change made, by its tag; null when it changed nothing, or never came to be; undefined for what
@@ -122,10 +123,11 @@ export function createTruth(now_ms: () => number): Truth {
       counts.expired++;
       return { ...fresh, output: 'expired' };
     }
-    const denied = auth.denial(command);
+    const denied = auth.denial(command) ?? command.refused;
     if (denied !== null || isForeign(command.operation)) {
-      const output = denied === null ? learnForeign(command.operation) : nothing(denied);
-      if (id !== null && denied !== 'UserEmpty') outcomes.set(id, { output, index: entry.index, user });
+      const output = denied === null ? learnForeign(command.operation, entry.index) : nothing(denied);
+      const needsLogin = denied === 'UserEmpty' || denied === 'InvalidAuthToken';
+      if (id !== null && !needsLogin) outcomes.set(id, { output, index: entry.index, user });
       return { ...fresh, output };
     }
     const input = inputOf(command);
@@ -142,8 +144,9 @@ export function createTruth(now_ms: () => number): Truth {
     return { ...fresh, output: next.output };
   };
 
-  const learnForeign = (operation: CommandBody): ForeignOutcome => {
-    if (auth.apply(operation) || !model.knows(operation)) return nothing(null);
+  const learnForeign = (operation: CommandBody, index: number): ForeignOutcome => {
+    if (operation.type.startsWith('auth.')) return nothing(auth.apply(operation, index, state.revision));
+    if (!model.knows(operation)) return nothing(null);
     const { decision, events } = model.apply(operation);
     if (decision.type === 'error') return nothing(decision.error);
     if (events.length > 0) {
@@ -216,6 +219,7 @@ export function createTruth(now_ms: () => number): Truth {
     foreign,
     ended,
     model,
+    auth,
     promises,
     get leases() {
       return new Set([...model.now.leases.keys()].map(String));

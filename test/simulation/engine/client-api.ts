@@ -4,7 +4,7 @@
  */
 import type { RequestId } from '../../../common/api/store-types.js';
 import type { Term } from '../../../common/raft-types.js';
-import { ANONYMOUS } from '../../../common/api/principal.js';
+import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';
 import type {
   Answer,
   PendingRequest,
@@ -22,6 +22,8 @@ export interface Question {
   readonly request: Request;
   readonly id: RequestId | null;
   readonly timeout_ms: number;
+  /** By default, it is anonymous. */
+  readonly principal?: Principal;
 }
 
 /** The member and incarnation that answered. */

@@ -1,5 +1,6 @@
 /** Simulated clients: few keys, unique values, one operation at a time each, retries under the same request id. */
 import { errors } from '../../../common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';
 import type { RequestId } from '../../../common/api/store-types.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Answerer, Question, ClientNetwork } from './client-api.js';
@@ -19,6 +20,8 @@ export interface ClientSettings {
   readonly compactions: boolean;
   /** Every fourth value is padded to this size. */
   readonly large_value_bytes?: number;
+  /** By default, the clients are anonymous. */
+  readonly principal?: Principal;
 }
 
 export interface Load {
@@ -61,6 +64,14 @@ export function startClients(
     if (output.type === 'kvs' || output.type === 'swapped') for (const kv of output.kvs) seen.mods.set(kv.key, kv.mod);
   };
 
+  const { timeout_ms, principal = ANONYMOUS } = settings;
+  const questionOf = (input: Input, id: RequestId | null): Question => ({
+    request: requestOf(input),
+    id,
+    timeout_ms,
+    principal,
+  });
+
   const pause = (client: Client): void => {
     world.after(settings.pause_ms * 2 * chance.fraction(), () => next(client));
   };
@@ -100,8 +111,7 @@ export function startClients(
   const askAgainLate = (input: Input, id: RequestId): void => {
     world.after(chance.below(200, 5000), () => {
       if (stopped) return;
-      const question: Question = { request: requestOf(input), id, timeout_ms: settings.timeout_ms };
-      clientNetwork.pending('leader', question, () => undefined);
+      clientNetwork.pending('leader', questionOf(input, id), () => undefined);
     });
   };
 
@@ -147,7 +157,7 @@ export function startClients(
       timer.cancelled = true;
       finish(null);
     };
-    const question: Question = { request: requestOf(input), id, timeout_ms: settings.timeout_ms };
+    const question = questionOf(input, id);
     const to = isRead(input) && chance.happens(0.5) ? 'anyone' : 'leader';
     const sent = clientNetwork.pending(to, question, (answer) => {
       if (!answer.ok) {
@@ -171,7 +181,7 @@ export function startClients(
       over = true;
       pause(client);
     };
-    const question: Question = { request: requestOf(input), id: null, timeout_ms: settings.timeout_ms };
+    const question = questionOf(input, null);
     const to = chance.happens(0.5) ? 'anyone' : { member: `n${chance.below(1, 4)}` };
     clientNetwork.pending(to, question, (answer, by: Answerer, answeredBefore) => {
       if (answer.ok && 'result' in answer) {

@@ -110,6 +110,7 @@ function runSeed(seed: number, options: ClusterRunOptions, focus: Focus): Promis
       ...drawClients(cluster, pace),
       ...largeValues,
       ...(options.users && besideUsers),
+      ...focus.clients,
       ...options.clients,
     });
     const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));

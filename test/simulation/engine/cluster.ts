@@ -44,7 +44,7 @@ import { createWorld, type World } from '../../../test-kit/testing/simulated/wor
 import type { changeMachine } from '../../../machines/members/change.machine.js';
 import type { Ending } from '../../../machines/node-lifecycle.machine.js';
 import { JoinRefusedError } from '../../../actors/node/join.js';
-import { instantSecrets } from '../../../test-kit/testing/simulated/instant-secrets.js';
+import { slowSecrets } from './secrets.js';
 
 /** One thing of the honest system replaced by a broken one, in one incarnation of a member. */
 export interface IncarnationTwist {
@@ -121,6 +121,8 @@ export interface Cluster {
   /** Is told when a member is at a moment where a fault would hurt. */
   onMoment: ((moment: string, member: ClusterMember) => void) | null;
   readDelay: ReadDelay;
+  /** Draws how long the hash of a password takes. */
+  hashDelay: () => number;
   /** A further machine with an empty disk, not yet started. It may have the name of another. */
   add(name: string, settings: Partial<NodeSettings>): ClusterMember;
   start(member: ClusterMember): void;
@@ -260,6 +262,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
     failure: null,
     onMoment: null,
     readDelay: () => 0,
+    hashDelay: () => 0,
     add(name, settings) {
       const namesakes = members.filter((other) => other.name === name).length;
       const member = emptyMember(world, name, settings, namesakes === 0 ? name : `${name}#${namesakes + 1}`);
@@ -462,7 +465,7 @@ function portsOf(
     random: world.chance.fork(),
     logger: { info: log('info'), warn: log('warn'), error: log('error') },
     vitals: stillVitals(incarnation.clock),
-    secrets: instantSecrets,
+    secrets: slowSecrets(incarnation.clock, () => cluster.hashDelay()),
     drill: null,
   };
   const twisted = withMoments(twist.ports?.(ports) ?? ports, (moment) => cluster.onMoment?.(moment, member));

@@ -77,6 +77,22 @@ const strikes: Readonly<Record<string, Strike>> = {
     void world.after(world.chance.pick([0, 250]), () => load.compact(truth.state.revision)),
 };
 
+/** These cause no election, and come only where a focus names them. */
+const atFollowers: Readonly<Record<string, Strike>> = {
+  // It falls behind and goes on serving.
+  'deaf follower': (cluster, member) => {
+    const follower = cluster.world.chance.pick(othersOf(cluster, member)) as ClusterMember | undefined;
+    if (follower !== undefined) cluster.network.cutFor(member.host, follower.host, 350);
+  },
+  // It forgets what it has only in memory.
+  'restarted follower': (cluster, member) => {
+    const follower = cluster.world.chance.pick(othersOf(cluster, member)) as ClusterMember | undefined;
+    if (!follower?.incarnation) return;
+    cluster.stop(follower, false);
+    cluster.start(follower);
+  },
+};
+
 /** The strikes that can upset a moment. Any other moment takes any strike. */
 function strikesAt(moment: string): readonly string[] {
   if (moment.startsWith('reading')) return ['compaction', 'compaction', 'isolation'];
@@ -118,7 +134,8 @@ export function ambush(
       if (member.incarnation !== incarnation) return;
       trace?.(`ambush: ${name} at ${member.host}, while ${moment}`);
       cluster.counts.ambushes++;
-      strikes[name]?.(cluster, member, load);
+      const strike = strikes[name] ?? atFollowers[name];
+      strike?.(cluster, member, load);
     });
   };
 }

@@ -3,6 +3,8 @@
  * finds in seconds what a mixed run takes minutes to find.
  */
 import type { NodeSettings } from '../../../actors/shared/ports.js';
+import { MEMBER } from '../../../common/api/principal.js';
+import type { ClientSettings } from '../engine/clients.js';
 import type { ClusterOptions } from '../engine/cluster.js';
 import type { Ambushes } from '../faults/ambush.js';
 import type { Programs } from './programs.js';
@@ -25,6 +27,8 @@ export interface Focus {
   /** Each disk's usual time for a sync is drawn from these. Slow commits keep many proposals in flight together. */
   readonly syncs_ms?: readonly number[];
   readonly settings?: Partial<NodeSettings>;
+  /** For the simulated key-value clients, which run beside the users. */
+  readonly clients?: Partial<ClientSettings>;
 }
 
 export interface UserSettings extends ClusterOptions {
@@ -115,6 +119,21 @@ export const focuses = {
     compaction_ms: 300,
     replica_fault_ms: 600,
     faulty_ms: 6_000,
+  },
+  accounts: {
+    atClient: { administer: 2, useAccount: 6 },
+    atReplica: null,
+    ambushes: {
+      moments: /^proposing auth.(disable|userdelete|userchangepassword|userrevoke)/,
+      others: 0,
+      rest_ms: 1_000,
+      strikes: ['overthrow', 'restarted follower', 'restarted follower', 'deaf follower', 'deaf follower'],
+    },
+    loose: /./,
+    compaction_ms: null,
+    // They take every error for final, and so must not be refused.
+    clients: { principal: MEMBER, pause_ms: 300 },
+    faulty_ms: 10_000,
   },
 } as const satisfies Record<string, Focus>;
 

@@ -10,6 +10,7 @@ import type { Request } from '../../../transport/ports/client-api.js';
 import { must } from '../checks/failure.js';
 import { isSame } from '../checks/store-model.js';
 import { WatchJudge } from '../checks/watch-check.js';
+import { administer, useAccount } from './accounts.js';
 import { PREFIXES } from './draws.js';
 import type { Site } from './site.js';
 
@@ -24,6 +25,8 @@ const turns = {
   watch: (site) => watch(site, site.chance.pick([1, 4, 12]), 8),
   glance: (site) => watch(site, 1, 1),
   follow,
+  administer,
+  useAccount,
 } satisfies Record<string, (site: Site) => Promise<unknown>>;
 
 /** How many users there are of each kind. */

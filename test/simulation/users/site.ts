@@ -4,10 +4,11 @@ import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { Operation, ResultBody } from '../../../common/operations/registry.js';
 import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
-import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
+import type { ClusterPort, RequestOptions } from '../../../transport/etcd-api/cluster-port.js';
 import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { must } from '../checks/failure.js';
 import { judgeResponse } from '../checks/responses.js';
+import { RightsJudge } from '../checks/rights.js';
 import type { Cluster } from '../engine/cluster.js';
 import { Draws } from './draws.js';
 
@@ -42,6 +43,7 @@ export interface Place {
 export class Site {
   readonly chance: Chance;
   readonly draws: Draws;
+  readonly rights: RightsJudge;
   #running = 0;
   /** The highest revision in a response so far. */
   #shown = 0;
@@ -53,6 +55,7 @@ export class Site {
     const { world, truth } = crowd.cluster;
     this.chance = world.chance.fork();
     this.draws = new Draws(this.chance, truth.model, place.name);
+    this.rights = new RightsJudge(truth.auth);
   }
 
   /** Every user has finished its last turn. */
@@ -77,11 +80,15 @@ export class Site {
     return new Promise((resolve) => this.place.incarnation.clock.setTimeout(resolve, pause_ms));
   }
 
-  async ask(request: Request, timeout_ms = this.chance.pick([200, 1_500, 1_500])): Promise<Answer> {
+  async ask(
+    request: Request,
+    timeout_ms = this.chance.pick([200, 1_500, 1_500]),
+    options: Partial<RequestOptions> = {},
+  ): Promise<Answer> {
     const { cluster, counts } = this.crowd;
     const { world, truth } = cluster;
     const asked = { at: this.place.name, request, asked_ms: world.now_ms(), committed: truth.state.revision };
-    const how = { principal: ANONYMOUS, timeout_ms };
+    const how = { principal: ANONYMOUS, timeout_ms, ...options };
     const judgeRevision = this.expectNoOlder({ request });
     const answer = await this.place.port.request(request, how).catch((error: unknown): Answer => {
       if (!(error instanceof QuorateError)) throw error;

@@ -39,6 +39,7 @@ export async function startUsers(cluster: Cluster, load: Load, settings: UserSet
     { share: 0.04, read_ms: 400 },
   ]);
   cluster.readDelay = () => (chance.happens(slow.share) ? slow.read_ms * chance.fraction() : 0.02);
+  cluster.hashDelay = () => chance.pick([5, 50, 250]) * chance.fraction();
   // A long history is read in another way than a short one.
   const compacts_ms = chance.pick([0, 0, 0.7]) * faulty_ms;
   const compact = (revision: number): void => {

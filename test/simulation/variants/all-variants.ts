@@ -40,6 +40,7 @@ export const isListed = (variant: Variant): boolean => positions.has(variant.nam
 export function faultsOf(variant: Variant): string {
   if (variant.level === 'programs') return `swarm, on ${variant.uses.join(' and ')}`;
   if (variant.level === 'client' || variant.play !== undefined) return 'a script';
+  if (variant.level === 'cluster' && variant.focus !== undefined) return `ambushes, in the focus on ${variant.focus}`;
   if (variant.level === 'cluster' && variant.users) return 'swarm, ambushes';
   return variant.kinds?.join(', ') ?? 'swarm';
 }

@@ -42,6 +42,7 @@ import {
   type Script,
 } from './scripted-variants.js';
 import { replace } from '../../model/replace.js';
+import type { FocusName } from '../users/focus.js';
 import type { BrokenVariant } from './broken-variant.js';
 
 export interface ClusterVariant extends BrokenVariant {
@@ -53,6 +54,8 @@ export interface ClusterVariant extends BrokenVariant {
   readonly sessions?: number;
   /** With users of the whole API, a replica and ambushes. */
   readonly users?: boolean;
+  /** A run with this focus instead of a swarm. */
+  readonly focus?: FocusName;
   /** A script instead of a swarm. */
   readonly play?: Script;
 }

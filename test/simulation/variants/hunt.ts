@@ -24,9 +24,11 @@ async function run(seed: number, variant: Variant): Promise<SimulationFailure | 
   if (variant.play !== undefined) return variant.play(seed, variant.twist as never);
   const kinds = variant.kinds === undefined ? {} : { kinds: variant.kinds };
   if (variant.level === 'raft') return (await runRaft(seed, { faulty_ms, twist: variant.twist, ...kinds })).failure;
+  const { focus, twist } = variant;
+  if (focus !== undefined) return (await runCluster(seed, { focus, twist })).failure;
   const clients = variant.clients === undefined ? {} : { clients: variant.clients };
   const { sessions = 0, users = false } = variant;
-  return (await runCluster(seed, { faulty_ms, twist: variant.twist, sessions, users, ...kinds, ...clients })).failure;
+  return (await runCluster(seed, { faulty_ms, twist, sessions, users, ...kinds, ...clients })).failure;
 }
 
 /** Tries `first`, then the variant's other seeds in order. A seed on which something else fails does not count. */
