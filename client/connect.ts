@@ -1,6 +1,6 @@
 /** Connects a client for a program, and gives every failure of that a class and a code. */
-import { asQuorateError, type ErrorCode, QuorateError } from '../common/api/errors.js';
-import type { Clock } from '../common/base/clock.js';
+import { asQuorateError, badRequest, type ErrorCode, QuorateError } from '../common/api/errors.js';
+import { type Clock, sleep } from '../common/base/clock.js';
 import { brandClass } from '../common/base/copies.js';
 import { connectLink } from '../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
@@ -41,7 +41,25 @@ export async function connect(target?: unknown, more?: ConnectOptions): Promise<
 }
 
 const dial = (options: ConnectOptions, clock: Clock): Promise<ClientLink> =>
-  options.nats === undefined ? dialServers(options, clock) : linkOver(options.nats, options, clock);
+  options.nats === undefined ? waitForServers(options, clock) : linkOver(options.nats, options, clock);
+
+const REDIAL_PAUSE_MS = 500;
+
+async function waitForServers(options: ConnectOptions, clock: Clock): Promise<ClientLink> {
+  const wait_ms = options.waitForNatsMs ?? 0;
+  if (!(wait_ms >= 0)) throw badRequest(`client: waitForNatsMs is ${wait_ms}; it must be 0 or more`);
+  const deadline_ms = clock.now_ms() + wait_ms;
+  for (;;) {
+    try {
+      return await dialServers(options, clock);
+    } catch (error) {
+      const left_ms = deadline_ms - clock.now_ms();
+      const mayPass = error instanceof LinkError && codeOf(error) === 'Unavailable';
+      if (!mayPass || left_ms <= 0) throw error;
+      await sleep(clock, Math.min(REDIAL_PAUSE_MS, left_ms));
+    }
+  }
+}
 
 async function dialServers(options: ConnectOptions, clock: Clock): Promise<ClientLink> {
   const endWatch = watchForStall(clock);

@@ -62,6 +62,11 @@ export interface ConnectOptions {
   readonly inboxPrefix?: string | undefined;
   /** Connects only to `servers`, and to none of the servers that they announce. Default: false. */
   readonly ignoreAnnouncedServers?: boolean | undefined;
+  /**
+   * For how long `connect` keeps trying while no NATS server can be reached, up to Infinity; default 0. Refused
+   * credentials still fail at once.
+   */
+  readonly waitForNatsMs?: number | undefined;
   /** Called when a call begins and ends, for traces or metrics. */
   readonly onCall?: CallHook | undefined;
   /** @internal A simulation's transport, which the client closes. */

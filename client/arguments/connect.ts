@@ -24,6 +24,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   tls: 'object',
   inboxPrefix: 'string',
   ignoreAnnouncedServers: 'boolean',
+  waitForNatsMs: 'number',
   onCall: 'function',
   link: 'internal',
   clock: 'internal',

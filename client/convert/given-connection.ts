@@ -16,6 +16,7 @@ const DIAL_OPTIONS = [
   'creds',
   'tls',
   'ignoreAnnouncedServers',
+  'waitForNatsMs',
 ] as const;
 const METHODS = ['publish', 'subscribe', 'status', 'flush', 'isClosed', 'isDraining'] as const;
 const SUBJECT = /^[^\s.*>]+(\.[^\s.*>]+)*$/;

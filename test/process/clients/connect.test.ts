@@ -1,6 +1,8 @@
 /** `connect` with each kind of argument, its errors, and a cluster name that is wrong. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createConnection } from 'node:net';
+import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { type Client, connect, ConnectError } from '../../../client/index.js';
@@ -31,6 +33,27 @@ test('errors of connect have a class and a code, and keep their name and reason'
   await assert.rejects(connect(server.url, { token: 'wrong' }), refused);
   await server.stop();
   await assert.rejects(connect(server.url), { ...refused, code: 'Unavailable', reason: 'disconnected' });
+});
+
+test('with waitForNatsMs, connect waits for a NATS server that starts later', async (t) => {
+  const { server, address } = await withListener(t);
+  const { hostname, port } = new URL(url);
+  let dials = 0;
+  server.on('connection', (socket) => {
+    dials += 1;
+    if (dials < 3) socket.destroy();
+    else pipeline(socket, createConnection(Number(port), hostname), socket, () => undefined);
+  });
+  await use(connect(address, { waitForNatsMs: Infinity, ignoreAnnouncedServers: true }));
+});
+
+test('waitForNatsMs ends, does not wait out a refusal, and must be a time', async (t) => {
+  const server = await withNatsServer(t, { config: 'authorization { token: right }' });
+  await assert.rejects(connect(server.url, { token: 'wrong', waitForNatsMs: Infinity }), { code: 'Unauthenticated' });
+  await server.stop();
+  await assert.rejects(connect(server.url, { waitForNatsMs: 100 }), { constructor: ConnectError, code: 'Unavailable' });
+  for (const waitForNatsMs of [-1, NaN])
+    await assert.rejects(connect(url, { waitForNatsMs }), { code: 'InvalidArgument', message: /waitForNatsMs/ });
 });
 
 test('a dial that times out while the program blocks its event loop says so', async (t) => {
