@@ -51,10 +51,8 @@ const rows: readonly Row[] = [
 ];
 
 export function limitTable(): string {
-  const lines = rows.map(
-    ([name, appliesTo, atTheLimit]) => `| \`${name}\` | ${inUnits(name)} | ${appliesTo} | ${atTheLimit} |`,
-  );
-  return ['| limit | value | applies to | at the limit |', '|---|---:|---|---|', ...lines].join('\n');
+  const lines = rows.map(([name, appliesTo, atTheLimit]) => `| ${appliesTo} | ${inUnits(name)} | ${atTheLimit} |`);
+  return ['| what | limit | at the limit |', '|---|---:|---|', ...lines].join('\n');
 }
 
 function inUnits(name: Name): string {

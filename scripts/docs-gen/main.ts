@@ -7,7 +7,7 @@ import { withExcerpts } from './excerpts.js';
 import { flagTable } from './flag-table.js';
 import { limitTable } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
-import { drawRaft, raftTransitions } from './raft-chart.js';
+import { drawInsideRoles, drawRoles, raftTransitions } from './raft-chart.js';
 import { requestTables } from './request-tables.js';
 import { variableNames } from './variable-names.js';
 
@@ -19,7 +19,8 @@ interface Drawing {
 }
 
 const drawings: readonly Drawing[] = [
-  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: drawRaft },
+  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: drawRoles },
+  { mark: 'inside the roles', documents: ['machines/raft/README.md'], draw: drawInsideRoles },
   { mark: 'raft transitions', documents: ['machines/raft/README.md'], draw: raftTransitions },
   { mark: 'machines', documents: ['machines/statecharts.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/reference/flags.md'], draw: flagTable },

@@ -3,8 +3,14 @@ import { raftCauses } from '../../machines/chart-labels.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { type Arrow, arrowsIn, type Chart, compoundsIn, drawLevels } from './mermaid.js';
 
-export const drawRaft = (root: Chart = raftChart.root): string =>
-  drawLevels(root, (role) => `### Inside the ${role.key}`, usualCause).join('\n\n');
+const levelsOf = (root: Chart): string[] => drawLevels(root, (role) => `### Inside the ${role.key}`, usualCause);
+
+/** The first level is a diagram and the meanings of its states. */
+const ROLE_PARTS = 2;
+
+export const drawRoles = (root: Chart = raftChart.root): string => levelsOf(root).slice(0, ROLE_PARTS).join('\n\n');
+
+export const drawInsideRoles = (root: Chart = raftChart.root): string => levelsOf(root).slice(ROLE_PARTS).join('\n\n');
 
 export const raftTransitions = (root: Chart = raftChart.root): string =>
   ['| arrow | causes |', '|---|---|', ...[root, ...compoundsIn(root)].flatMap(rowsOf)].join('\n');

@@ -1,7 +1,6 @@
 /** The tables of docs/reference/requests.md, made from the operations' descriptions. */
 import type { JsonSchema, Properties } from '../../common/fields/message.js';
 import { descriptions, txnMaps } from '../../common/operations/descriptions/all.js';
-import { memberPhrases } from '../../common/operations/descriptions/cluster.js';
 import { described, type Phrase, type Phrases, phraseText } from '../../common/operations/descriptions/description.js';
 import { declarationOf, type Operation } from '../../common/operations/registry.js';
 import { loopOperations } from '../../common/operations/loops.js';
@@ -31,27 +30,41 @@ const requestOf = (name: Operation | 'watch.create'): Properties =>
 /** The page explains these fields once, for all operations. */
 const SELECTING = ['key', 'range_end', 'prefix', 'ranges'];
 
-/** Names each field, and adds its meaning unless the page has explained it. */
-function fieldList(meanings: Readonly<Record<string, string>>, label = code): string {
+/** A shorter meaning is easier to read again than to look up in an earlier row. */
+const REPEATED_LENGTH_MAX = 30;
+
+/** Names each field, and adds its meaning unless the page or its table has explained it. `said` grows by these. */
+function fieldList(meanings: Readonly<Record<string, string>>, said: Map<string, string>, label = code): string {
   const explained = 'range_end' in meanings ? [...SELECTING, 'ttl_ms'] : ['ttl_ms'];
   return Object.entries(meanings)
-    .map(([name, meaning]) => (explained.includes(name) ? label(name) : `${label(name)}: ${meaning}`))
+    .map(([name, meaning]) => {
+      const isRepeated = said.get(name) === meaning && meaning.length > REPEATED_LENGTH_MAX;
+      said.set(name, meaning);
+      if (explained.includes(name)) return label(name);
+      return `${label(name)}: ${isRepeated ? 'as above' : meaning}`;
+    })
     .join('<br>');
 }
 
-function operationRow(op: Operation): readonly string[] {
+/** For each column of a table, the last meaning of each field. */
+type Said = Readonly<Record<'request' | 'response', Map<string, string>>>;
+
+function operationRow(op: Operation, said: Said): readonly string[] {
   const { summary, response } = descriptions[op];
   const { variantOf } = declarationOf(op);
   const label = (name: string): string => (variantOf?.selectedBy.includes(name) ? `**${code(name)}**` : code(name));
   return [
     `${code(op)}${variantOf ? `, sent to ${code(variantOf.name)}` : ''}<br>${summary}`,
-    fieldList(mapValues(requestOf(op), meaningOf), label),
-    fieldList(mapValues<Phrase, string>(response, phraseText)),
+    fieldList(mapValues(requestOf(op), meaningOf), said.request, label),
+    fieldList(mapValues<Phrase, string>(response, phraseText), said.response),
   ];
 }
 
-const operationTable = (operations: readonly Operation[]): string =>
-  table(['operation', 'fields', 'response'], operations.map(operationRow));
+function operationTable(operations: readonly Operation[]): string {
+  const said: Said = { request: new Map(), response: new Map() };
+  const rows = operations.map((op) => operationRow(op, said));
+  return table(['operation', 'fields', 'response'], rows);
+}
 
 /** For administrative operations, which few programs send: only the names of the request's fields. */
 function operationList(operations: readonly Operation[]): string {
@@ -85,6 +98,5 @@ export const requestTables: Readonly<Record<string, () => string>> = {
   'watch fields': () => fieldTable('field of `watch.create`', mapValues(requestOf('watch.create'), meaningOf)),
   'watch requests': () => operationTable(operationsOf('watch')),
   'cluster requests': () => operationList(operationsOf('cluster', 'maintenance')),
-  'member fields': () => fieldTable('field of a member', memberPhrases),
   'auth requests': () => operationList(operationsOf('auth')),
 };

@@ -1,4 +1,4 @@
-/** The types of the archive's content and of its reader's results. docs/reference/archive.md describes the files. */
+/** The types of the archive's content and of its reader's results. */
 import type { ClusterId } from '../../common/raft-types.js';
 import type { KnownState } from './divergence.js';
 import { rangeText, type RevisionRange, type Span } from '../../common/archive-coverage.js';

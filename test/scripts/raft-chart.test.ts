@@ -1,12 +1,12 @@
-/** The Raft chart of docs/architecture.md stays small enough to read, and complete. */
+/** The Raft chart in the documents stays small enough to read, and complete. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';
-import { drawRaft, raftTransitions } from '../../scripts/docs-gen/raft-chart.js';
+import { drawInsideRoles, drawRoles, raftTransitions } from '../../scripts/docs-gen/raft-chart.js';
 import { blocks } from '../examples/blocks.js';
 
 test('the roles come first, then the inside of each, and no diagram is nested or has long labels', () => {
-  const diagrams = blocks(drawRaft(), 'mermaid');
+  const diagrams = [drawRoles(), drawInsideRoles()].flatMap((text) => blocks(text, 'mermaid'));
   const initials = diagrams.map((diagram) => /\[\*\] --> (\w+)/.exec(diagram)?.[1]);
   assert.deepEqual(initials, ['follower', 'leaderless', 'replicating', 'committingNoOp']);
   for (const diagram of diagrams) {
@@ -28,5 +28,5 @@ test('the table has every cause of an arrow, also those of inner states', () => 
 
 test('a transition that nobody has put into words is refused', () => {
   const { root } = createMachine({ initial: 'a', states: { a: { on: { surprise: 'b' } }, b: {} } });
-  assert.throws(() => drawRaft(root), /a transition by surprise/);
+  assert.throws(() => drawRoles(root), /a transition by surprise/);
 });

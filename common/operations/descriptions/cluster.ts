@@ -2,7 +2,7 @@
 import type { ResultBody } from '../registry.js';
 import type { Descriptions, Phrase } from './description.js';
 
-export const memberPhrases: Record<keyof ResultBody<'cluster.add'>['member'], Phrase> = {
+const memberPhrases: Record<keyof ResultBody<'cluster.add'>['member'], Phrase> = {
   id: "the member's id",
   name: 'its name, which is empty until it has started',
   peer_urls: 'the URLs that it was added with, or else the NATS subject on which its peers reach it',
