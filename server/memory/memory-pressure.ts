@@ -10,8 +10,9 @@ const CHECK_EVERY_MS = 1_000;
 /** The least memory that the manual asks for, however small the heap is. */
 const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
 const SCARCE_SHARE = 0.75;
-/** The most that a small heap grows between full collections. Only its live share counts, so it is usually far less. */
+/** A small heap grows by at most so many bytes between full collections, and by at most so many times its size. */
 const GROWTH_BYTES_MAX = 512 * 1024 * 1024;
+const GROWTH_MAX = 3;
 /** Shrinking a smaller heap would give too little back. */
 const SHRINKING_BYTES_MIN = 256 * 1024 * 1024;
 /** V8 waits at least 8 s after the start. */
@@ -50,7 +51,8 @@ function usedBytes(): number {
 function paceCollections(): void {
   const used_bytes = usedBytes();
   const spare_bytes = Math.min(heap_bytes / 4, GROWTH_BYTES_MAX);
-  const growth = used_bytes > heap_bytes / 2 ? 0.2 : Math.max(1, spare_bytes / used_bytes);
+  const spareGrowth = Math.min(GROWTH_MAX, spare_bytes / used_bytes);
+  const growth = used_bytes > heap_bytes / 2 ? 0.2 : Math.max(1, spareGrowth);
   setFlagsFromString(`--heap-growing-percent=${Math.round(100 * growth)}`);
 }
 
