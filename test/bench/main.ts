@@ -5,7 +5,7 @@
  *                                  election, bulk, big, calls; only if --only names them: headline, kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
  *                                  followers, overload, tasks, workflows, jetstream, http2, sites, three-sites, soak,
- *                                  slow-disk; none measures nothing
+ *                                  slow-disk, tail; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -15,7 +15,8 @@
  *   --rows full,lossy,far,bootstrap,join   --layouts etcd,external,own   --members 3 (or 5; all three of `sites`)
  *   --rows put-50,put-200,get,renewal,idle,lock,rivals,json-list,put-500,put-10kb,puts,own-puts,own-gets,new-cluster
  *     --rounds 10   --beside floor,DIRECTORY (further systems; all three of `headline`)   --pods 1000 (of `kubernetes`)
- *   --rows put-50,get,lock,put-500,put-1500,puts   --syncs 2,8 (ms; of `slow-disk`, as are --rounds and --beside)
+ *   --rows put-50,get,lock,put-500,put-1500,puts   --syncs 2,8 (ms; of `slow-disk`; it and `tail` take --rounds and
+ *     --beside too)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (records those of the manual's parts that ran, and rewrites its tables; other parts keep their figures)
@@ -141,6 +142,7 @@ function save(...remarks: readonly string[]): string {
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
   const markdown =
     (report.headline ? headlineAsMarkdown(report.headline) : '') +
+    (report.tail ? headlineAsMarkdown(report.tail) : '') +
     (report.slowDisk ? headlineAsMarkdown(report.slowDisk) : '') +
     (report.calls ?? '') +
     (report.kubernetes ?? '') +
@@ -179,6 +181,7 @@ function record(): void {
   const methods: Readonly<Record<string, string>> = {
     ...watchingMeanings,
     ...(results.headline && { headline: headlineMethod(results.headline) }),
+    ...(results.tail && { tail: headlineMethod(results.tail) }),
     ...(results.slowDisk && { 'slow-disk': headlineMethod(results.slowDisk) }),
     kubernetes: controlPlaneMethod,
   };
@@ -191,7 +194,7 @@ function record(): void {
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
-  const rows = [results.headline, results.slowDisk].flatMap((each) => each?.rows[ETCD] ?? []);
+  const rows = [results.headline, results.tail, results.slowDisk].flatMap((each) => each?.rows[ETCD] ?? []);
   const refused = refusalsOf(rows).map((refusal) => `not written: ${refusal}`);
   if (refused.length > 0) refused.push('Stop other work on this machine, and run the part again.');
   const gaps = [...incomplete, ...refused];
@@ -230,6 +233,8 @@ async function benchSideBySide(): Promise<void> {
 
 if (options.headline.cases.length > 0)
   await part('headline', async () => ({ headline: await benchHeadline(systems, options.headline) }));
+if (options.tail.cases.length > 0)
+  await part('tail', async () => ({ tail: await benchHeadline(systems, options.tail) }));
 if (options.slowDisk.rows.length > 0)
   await part('slow-disk', async () => ({ slowDisk: await benchSlowDisk(systems, options.slowDisk) }));
 if (options.calls) await part('calls', async () => ({ calls: await benchCalls() }));
@@ -271,7 +276,7 @@ if (options.sites.rows.length > 0)
   await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));
 if (options.threeSites) await part('three-sites', async () => ({ threeSites: await benchThreeSites(systems) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
-const casesInRounds = Object.values({ ...results.headline?.cases, ...results.slowDisk?.cases });
+const casesInRounds = Object.values({ ...results.headline?.cases, ...results.tail?.cases, ...results.slowDisk?.cases });
 if (casesInRounds.some(({ failure }) => failure !== undefined)) process.exitCode = 1;
 process.stdout.write(`${save()}\n${file}.json\n`);
 if (options.write) await attempt('--write', record);

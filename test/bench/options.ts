@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
-import { headlineCase, headlineCases } from './headline/cases.js';
+import { headlineCase, headlineCases, tailCase } from './headline/cases.js';
 import { FLOOR, type HeadlineOptions } from './headline/headline.js';
 import { ROUNDS_MIN } from './headline/ratios.js';
 import { type SlowDiskOptions, slowDiskRows } from './slow-disk/slow-disk.js';
@@ -17,6 +17,7 @@ const parts = [...watchingParts, 'delay', 'election', 'bulk', 'big', 'calls'] as
 /** These run only if `--only` names them. */
 const namedParts = [
   'headline',
+  'tail',
   'slow-disk',
   'kubernetes',
   'crash',
@@ -106,6 +107,8 @@ export interface BenchOptions {
   readonly calls: boolean;
   /** Without cases unless `--only` names `headline`. */
   readonly headline: HeadlineOptions;
+  /** Without cases unless `--only` names `tail`. */
+  readonly tail: HeadlineOptions;
   /** Without rows unless `--only` names `slow-disk`. */
   readonly slowDisk: SlowDiskOptions;
   /** 0 unless `--only` names `kubernetes`. */
@@ -219,25 +222,25 @@ function partsInRounds(
   only: readonly string[],
   rows: readonly string[],
   given: { readonly rounds?: string; readonly beside?: string; readonly syncs?: string; readonly write: boolean },
-): Pick<BenchOptions, 'headline' | 'slowDisk'> {
+): Pick<BenchOptions, 'headline' | 'tail' | 'slowDisk'> {
   const rounds = whole('rounds', given.rounds ?? HEADLINE_ROUNDS);
   const rowsOf = (part: string, known: readonly string[]): readonly string[] => {
     if (!only.includes(part)) return [];
     const chosen = known.filter((name) => rows.includes(name));
     if (chosen.length === 0) refuse(`--rows names no row of ${part}, which has ${known.join(', ')}`);
-    if (given.write && rounds < ROUNDS_MIN) {
-      refuse(`--write needs at least ${ROUNDS_MIN} rounds of ${part}, but --rounds is ${rounds}`);
-    }
     return chosen;
   };
-  if (!only.includes('slow-disk')) {
-    if (given.syncs !== undefined) refuse('--syncs needs --only slow-disk');
-    if (given.beside !== undefined && !only.includes('headline')) refuse('--beside needs --only headline or slow-disk');
+  const part = ['headline', 'tail', 'slow-disk'].find((name) => only.includes(name));
+  if (part !== undefined && given.write && rounds < ROUNDS_MIN) {
+    refuse(`--write needs at least ${ROUNDS_MIN} rounds of ${part}, but --rounds is ${rounds}`);
   }
+  if (given.syncs !== undefined && !only.includes('slow-disk')) refuse('--syncs needs --only slow-disk');
+  if (given.beside !== undefined && part === undefined) refuse('--beside needs --only headline, tail or slow-disk');
   const beside = given.beside?.split(',').map(otherSystem) ?? [];
   const syncs_ms = (given.syncs ?? SYNCS_MS).split(',').map((text) => milliseconds('syncs', text));
   return {
     headline: { cases: rowsOf('headline', headlineRows).map(headlineCase), rounds, beside },
+    tail: { cases: only.includes('tail') ? [tailCase] : [], rounds, beside },
     slowDisk: { rows: rowsOf('slow-disk', slowDiskRows), syncs_ms, rounds, beside, isRequired: given.write },
   };
 }

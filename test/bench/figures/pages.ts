@@ -89,7 +89,7 @@ export function figurePages(records: Records): readonly { page: string; is: stri
   const pages: Record<string, Record<string, string>> = {
     'README.md': { headlines: summary(records) },
     'docs/performance.md': {
-      headlines: headlineTable(rowsOf(records, 'headline'), ETCD),
+      headlines: headlineTable([...rowsOf(records, 'headline'), ...(records['tail']?.rows ?? [])], ETCD),
       'slow disks': headlineTable(slowDiskRows, ETCD),
       wins: winRule(records),
     },

@@ -12,6 +12,7 @@ import { compare, type Comparison, electionTable, type Report } from '../report.
 export interface Run extends Report {
   readonly backup: readonly Backup[];
   readonly headline?: Headline;
+  readonly tail?: Headline;
   readonly slowDisk?: Headline | undefined;
   readonly calls?: string;
   readonly kubernetes?: string;
@@ -42,7 +43,7 @@ export interface PartRecord {
   readonly date: string;
   /** By the `work` of their goals. */
   readonly figures: Readonly<Record<string, Comparison>>;
-  /** Only of the parts `headline`, `slow-disk` and `jetstream`. */
+  /** Only of the parts `headline`, `tail`, `slow-disk` and `jetstream`. */
   readonly rows?: readonly HeadlineRow[];
   /** Lines of Markdown for the appendix. */
   readonly details: readonly string[];
@@ -58,6 +59,7 @@ interface Part {
 /** The parts that the manual shows, by their names for `--only`, in the order of the appendix. */
 export const parts: Readonly<Record<string, Part>> = {
   headline: { title: 'The headline run' },
+  tail: { title: 'The slowest puts' },
   'slow-disk': { title: 'Slow disks' },
   kubernetes: { title: 'Kubernetes', details: (run) => run.kubernetes },
   watch: { title: 'Many watchers' },
@@ -97,7 +99,7 @@ export function recordsOf(
       incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
     } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
   }
-  for (const [name, found] of Object.entries({ headline: run.headline, 'slow-disk': run.slowDisk })) {
+  for (const [name, found] of Object.entries({ headline: run.headline, tail: run.tail, 'slow-disk': run.slowDisk })) {
     const rows = publishable(found?.rows[ETCD] ?? []);
     // A run without one reliable figure says nothing, so the last one stays.
     if (rows.every(({ figures }) => figures === undefined)) continue;

@@ -24,6 +24,7 @@ const withoutJetStream = '--systems quorate,etcd-api,etcd';
 /** The steps behind the README's figures come first. */
 export const steps: readonly Step[] = [
   { parts: 'headline', flags: '--rounds 10', minutes: 10 },
+  { parts: 'tail', flags: '--rounds 7', minutes: 7 },
   { parts: 'slow-disk', flags: '--rounds 10', minutes: 9 },
   { parts: 'jetstream', flags: '--systems quorate,jetstream', minutes: 5 },
   { parts: 'election', flags: '--elections 7', minutes: 5 },

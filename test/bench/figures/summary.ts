@@ -44,7 +44,8 @@ const CASES: readonly Case[] = [
  * agree by chance, and differ from those of the next run.
  */
 function spreadOf(records: Records): number {
-  const factors = allRows(records).map(({ figures }) => (figures === undefined ? 1 : figures.high / figures.low));
+  const steady = allRows(records).filter(({ isErratic }) => !isErratic);
+  const factors = steady.map(({ figures }) => (figures === undefined ? 1 : figures.high / figures.low));
   return Math.max(...factors);
 }
 
@@ -65,4 +66,4 @@ export function summary(records: Records): string {
 
 export const winRule = (records: Records): string =>
   `A win needs a lead of more than a factor of ${spreadOf(records).toFixed(2)}, ` +
-  'which is the widest range that the rounds of any case had.';
+  'which is the widest range of any case but the p99.';

@@ -172,6 +172,17 @@ export const headlineCases: readonly HeadlineCase[] = [
 
 export const headlineCase = (name: string) => headlineCases.find((each) => each.name === name) as HeadlineCase;
 
+/** A round must be long enough to meet garbage collections and flushes. */
+const TAIL_SECONDS = 20;
+
+/** The only case of the part `tail`. */
+export const tailCase: HeadlineCase = {
+  name: 'tail',
+  rows: [{ ...byEtcds(`500 puts a second for ${TAIL_SECONDS} s: p99, ms`), isErratic: true }],
+  isOnlyPuts: true,
+  measure: async ({ system }, cluster) => [(await steadyPuts(system, cluster, 500, TAIL_SECONDS)).p99_ms],
+};
+
 /** Node.js compiles the code that runs often, and a cluster that runs for months has done so. */
 export async function warmUp({ system }: Contender, cluster: Cluster): Promise<void> {
   await perform(system, cluster, { mode: 'fill', ...DATA });

@@ -16,6 +16,8 @@ export interface RowName {
   readonly client: string;
   /** Of an emulated disk. */
   readonly sync_ms?: number;
+  /** The figure varies by nature, so it is published however wide its range is. */
+  readonly isErratic?: true;
 }
 
 export interface Ratio {
@@ -40,7 +42,7 @@ export interface HeadlineRow extends RowName {
 export function rowOf(name: RowName, taken: CaseRounds, at: number, label: string): HeadlineRow {
   const pairs = taken.rounds.map((round) => [round[QUORATE]?.[at] ?? NaN, round[label]?.[at] ?? NaN] as const);
   const figures = pairs.length === 0 ? undefined : ratioOf(pairs);
-  return { ...name, figures, refusal: refusalOf(taken, figures) };
+  return { ...name, figures, refusal: refusalOf(name, taken, figures) };
 }
 
 function ratioOf(pairs: readonly (readonly [number, number])[]): Ratio {
@@ -55,13 +57,14 @@ function ratioOf(pairs: readonly (readonly [number, number])[]): Ratio {
   };
 }
 
-function refusalOf({ rounds, disturbances, failure }: CaseRounds, figures: Ratio | undefined): string | undefined {
+function refusalOf({ isErratic }: RowName, taken: CaseRounds, figures: Ratio | undefined): string | undefined {
+  const { rounds, disturbances, failure } = taken;
   if (failure !== undefined) return `a round failed: ${failure}`;
   if (figures === undefined || rounds.length < ROUNDS_MIN) {
     const had = `${counted(rounds.length, 'round')} on a calm host and ${disturbances.length} on a disturbed one`;
     return `it has ${had}, and needs ${ROUNDS_MIN} calm ones`;
   }
-  if (figures.high / figures.low <= RANGE_FACTOR_MAX) return undefined;
+  if (isErratic || figures.high / figures.low <= RANGE_FACTOR_MAX) return undefined;
   return `its ratio ranges from ${rangeOf(figures)}, which is more than a factor of ${RANGE_FACTOR_MAX}`;
 }
 

@@ -19,12 +19,9 @@ const FLUSH_MS = 600;
 
 const latencyAt = (rate: number): HeadlineCase => ({
   name: `put-${rate}`,
-  rows: ['latency', 'p99'].map((figure) => byEtcds(`${grouped(rate)} puts a second: ${figure}, ms`)),
+  rows: [byEtcds(`${grouped(rate)} puts a second: latency, ms`)],
   isOnlyPuts: true,
-  measure: async ({ system }, cluster) => {
-    const { p50_ms, p99_ms } = await steadyPuts(system, cluster, rate, 2);
-    return [p50_ms, p99_ms];
-  },
+  measure: async ({ system }, cluster) => [(await steadyPuts(system, cluster, rate, 2)).p50_ms],
 });
 
 const getBesidePuts: HeadlineCase = {
