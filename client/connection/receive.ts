@@ -5,6 +5,8 @@
 import { asQuorateError, errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import { orTimeout } from '../../common/base/clock.js';
+import type { Route } from '../../common/operations/operation.js';
+import { routeOf } from '../../common/operations/registry.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
@@ -23,6 +25,8 @@ const HELD_MS = 2_000;
 
 /** A result from a new timeline waits this long for the check of the history, which takes one round trip. */
 const CHECK_WAIT_MS = 500;
+
+const LINEARIZABLE_ROUTES: ReadonlySet<Route> = new Set(['propose', 'readIndex', 'leaderRead']);
 
 /** Handles one response. An attempt may get several, and late responses still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
@@ -122,17 +126,18 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   if (attempt.member !== undefined) {
     members.noteProgress(attempt.member, header.raft_index, state.log.index, state.clock.now_ms());
   }
-  attempt.queue.backoff.reset();
   attempt.queue.reach.note('served');
-  const check = isKnownHistory || call.isInternal ? null : history.check;
-  const isLinearizable = isFromLeader || attempt.queue.destination.type === 'near';
+  const needsCheck = !isKnownHistory && !call.isInternal;
   const isBehind = header.revision < history.furthest.revision;
+  // [safety] This almost proves that the history went back. So the call is resent until the check has a verdict.
+  if (needsCheck && isBehind && LINEARIZABLE_ROUTES.has(routeOf(call.request))) return;
+  attempt.queue.backoff.reset();
   // A member that answers by itself may have no leader to make the check, so it needs a sign of a loss.
-  if (check === null || !(isLinearizable || isBehind)) return call.succeed(answer);
-  // [safety] If the check finds that the history went back, it fails the call. A linearizable result that is behind
-  // almost proves such a loss, so it waits however long the check takes.
-  const checked = isLinearizable && isBehind ? check : orTimeout(state.clock, CHECK_WAIT_MS, check);
-  void checked.then(() => call.succeed(answer));
+  const isWorthWaiting = isFromLeader || attempt.queue.destination.type === 'near' || isBehind;
+  const check = needsCheck && isWorthWaiting ? history.check : null;
+  if (check === null) return call.succeed(answer);
+  // [safety] If the check finds that the history went back, it fails the call.
+  void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));
 }
 
 type TermParts = Pick<ConnectionState, 'log' | 'attempts' | 'uplink'>;

@@ -24,7 +24,7 @@
  *   from before the first timeline, and there only a lower revision shows a loss.
  * - One check runs at a time. The verdict of a check that began before `forget` is dropped.
  * - Watch messages wait for the check, except at a replica that is cut off (watch/history-gate.ts). Results of calls
- *   wait only briefly, unless a linearizable one has a lower revision (receive.ts).
+ *   wait only briefly, but a linearizable one with a lower revision is dropped (receive.ts).
  *
  * Example: a watcher has seen revision 90 of timeline A. The cluster is restored to revision 70, its leader begins
  * timeline B, and other clients write up to 95. The watcher resumes at 91, and its first message is at (B, 95).

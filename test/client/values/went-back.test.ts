@@ -241,14 +241,19 @@ test('[safety] no call gets a result from a history that went back, not even the
   assert.equal(await get(), 'new');
 });
 
-test('[safety] a result with a lower revision waits for a slow check', async (t) => {
-  const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
-  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
-  cluster.kv = await storeAfter([...COPIED, beginTimeline(3)]);
-  const answer = link.onSent;
-  link.onSent = (message) => {
-    const isCheck = message.requests.some(({ request }) => request.op === 'kv.timeline');
-    clock.setTimeout(() => answer?.(message), isCheck ? 2_000 : 0);
-  };
-  await Promise.all([assert.rejects(client.text.get('f/a'), /cluster ID mismatch/), clock.pass(4_000)]);
-});
+for (const [how, check_ms, error] of [
+  ['is slow', 2_000, /cluster ID mismatch/],
+  ['gets no response', 100_000, /timed out/],
+] as const) {
+  test(`[safety] no result with a lower revision is returned if the check ${how}`, async (t) => {
+    const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
+    await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+    cluster.kv = await storeAfter([...COPIED, beginTimeline(3)]);
+    const answer = link.onSent;
+    link.onSent = (message) => {
+      const isCheck = message.requests.some(({ request }) => request.op === 'kv.timeline');
+      clock.setTimeout(() => answer?.(message), isCheck ? check_ms : 0);
+    };
+    await Promise.all([assert.rejects(client.text.get('f/a', { timeoutMs: 50_000 }), error), clock.pass(51_000)]);
+  });
+}
