@@ -10,9 +10,9 @@ const CHECK_EVERY_MS = 1_000;
 /** The least memory that the manual asks for, however small the heap is. */
 const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
 const SCARCE_SHARE = 0.75;
-/** A small heap grows by at most so many bytes between full collections, and by at most so many times its size. */
+/** A small heap grows by at most this much between full collections. */
 const GROWTH_BYTES_MAX = 512 * 1024 * 1024;
-const GROWTH_MAX = 3;
+const GROWTH_PERCENT_MAX = 300;
 /** Shrinking a smaller heap would give too little back. */
 const SHRINKING_BYTES_MIN = 256 * 1024 * 1024;
 /** V8 waits at least 8 s after the start. */
@@ -49,11 +49,14 @@ function usedBytes(): number {
  * because V8 counts the whole young generation against that growth. A heap that is half full cannot afford either.
  */
 function paceCollections(): void {
-  const used_bytes = usedBytes();
+  setFlagsFromString(`--heap-growing-percent=${growthPercent(usedBytes())}`);
+}
+
+function growthPercent(used_bytes: number): number {
+  if (used_bytes > heap_bytes / 2) return 20;
   const spare_bytes = Math.min(heap_bytes / 4, GROWTH_BYTES_MAX);
-  const spareGrowth = Math.min(GROWTH_MAX, spare_bytes / used_bytes);
-  const growth = used_bytes > heap_bytes / 2 ? 0.2 : Math.max(1, spareGrowth);
-  setFlagsFromString(`--heap-growing-percent=${Math.round(100 * growth)}`);
+  if (used_bytes > spare_bytes) return 100;
+  return Math.min(GROWTH_PERCENT_MAX, Math.round((100 * spare_bytes) / used_bytes));
 }
 
 /**
