@@ -10,7 +10,7 @@ COPY . /clone
 RUN cd /clone && npm run release -- tarballs --arch $(node -p process.arch) && mv release /
 
 FROM $BASE
-ARG VERSION=0.11.0
+ARG VERSION=0.12.0
 LABEL org.opencontainers.image.title=Quorate org.opencontainers.image.version=$VERSION
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
 # A new volume takes the mode of /data or /backups, so any uid can use it. The node's own files in them are private.
