@@ -345,7 +345,7 @@ export interface Client extends Closing {
   readonly text: Values<string>;
   /**
    * Values as JSON that a Standard Schema (Zod, Valibot) checks on every read and write. Reads accept a byte order
-   * mark. `put` refuses what JSON would drop or change, such as a Map, a promise, a bigint or NaN. It leaves out
+   * mark. `put` refuses what JSON would drop or change, such as a Map, a promise or NaN. It leaves out
    * properties that are undefined and calls `toJSON`, so a Date reads back as a string unless the schema converts it.
    */
   json<Input, Output>(schema: Schema<Input, Output>): Values<Output, Input>;
