@@ -1,5 +1,5 @@
 /** Connects a client for a program, and gives every failure of that a class and a code. */
-import { asQuorateError, badRequest, type ErrorCode, QuorateError } from '../common/api/errors.js';
+import { asQuorateError, type ErrorCode, QuorateError } from '../common/api/errors.js';
 import { type Clock, sleep } from '../common/base/clock.js';
 import { brandClass } from '../common/base/copies.js';
 import { connectLink } from '../transport/nats/link.js';
@@ -46,9 +46,7 @@ const dial = (options: ConnectOptions, clock: Clock): Promise<ClientLink> =>
 const REDIAL_PAUSE_MS = 500;
 
 async function waitForServers(options: ConnectOptions, clock: Clock): Promise<ClientLink> {
-  const wait_ms = options.waitForNatsMs ?? 0;
-  if (!(wait_ms >= 0)) throw badRequest(`client: waitForNatsMs is ${wait_ms}; it must be 0 or more`);
-  const deadline_ms = clock.now_ms() + wait_ms;
+  const deadline_ms = clock.now_ms() + (options.waitForNatsMs ?? 0);
   for (;;) {
     try {
       return await dialServers(options, clock);

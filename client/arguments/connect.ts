@@ -42,7 +42,8 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
   const given = optionsOf('connect', isTargetOptions ? (target as ConnectOptions) : more, CONNECT_OPTIONS);
   const options = isTargetOptions ? given : { ...given, ...fromTarget };
   checkOptions("connect's tls", options.tls, TLS_OPTIONS);
-  const { servers } = options;
+  const { servers, waitForNatsMs = 0 } = options;
+  if (waitForNatsMs < 0) throw badRequest(`client: waitForNatsMs is ${waitForNatsMs}; it must be 0 or more`);
   if (servers === undefined || typeof servers === 'string') return options;
   const addresses = addressesOf(servers);
   // Options may have inherited fields, which a copy would lose.
