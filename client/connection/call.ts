@@ -283,6 +283,12 @@ export class Call {
     this.#settle()?.succeed(answer);
   }
 
+  /** Ends the call now, so that it leaves the window and is not resent. Its caller learns the outcome later. */
+  succeedUnless(objection: Promise<QuorateError | undefined>, answer: Succeeded): void {
+    const caller = this.#settle();
+    void objection.then((error) => (error === undefined ? caller?.succeed(answer) : caller?.fail(error)));
+  }
+
   fail(error: QuorateError): void {
     this.#settle()?.fail(error);
   }

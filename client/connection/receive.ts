@@ -2,7 +2,7 @@
  * Handles the responses to an *attempt*: one message that carried one or more of the application's *calls*. A result
  * *settles* its call, which ends it. An error goes to resend.ts, which decides whether to try again.
  */
-import { asQuorateError, errorOf, isError, isOverRate } from '../../common/api/errors.js';
+import { asQuorateError, errorOf, isError, isOverRate, type QuorateError } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import { orTimeout } from '../../common/base/clock.js';
 import type { Route } from '../../common/operations/operation.js';
@@ -14,7 +14,7 @@ import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import type { Attempt } from './attempt.js';
 import type { Call, Succeeded } from './call.js';
 import { isViaReplica } from './destination.js';
-import { isForeign } from './errors.js';
+import { isForeign, noOutcomeError } from './errors.js';
 import { followReplacement, mismatchError } from './lost-history.js';
 import type { OpenCalls } from './open-calls.js';
 import { handleFailure } from './resend.js';
@@ -23,7 +23,10 @@ import type { ConnectionState } from './state.js';
 /** A call that a member holds back for a rate limit is not resent for this long: over twice the longest hold. */
 const HELD_MS = 2_000;
 
-/** A result from a new timeline waits this long for the check of the history, which takes one round trip. */
+/**
+ * A result from a new timeline waits this long for the check of the history, which takes one round trip. Without a
+ * bound, a check that is shed or queued behind a backlog would fail every call after an ordinary election.
+ */
 const CHECK_WAIT_MS = 500;
 
 const LINEARIZABLE_ROUTES: ReadonlySet<Route> = new Set(['propose', 'readIndex', 'leaderRead']);
@@ -136,8 +139,17 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   const isWorthWaiting = isFromLeader || attempt.queue.destination.type === 'near' || isBehind;
   const check = needsCheck && isWorthWaiting ? history.check : null;
   if (check === null) return call.succeed(answer);
-  // [safety] If the check finds that the history went back, it fails the call.
-  void orTimeout(state.clock, CHECK_WAIT_MS, check).then(() => call.succeed(answer));
+  call.succeedUnless(objectionAfter(state, check, call), answer);
+}
+
+/** [safety] The call's error, if the check finds in time that the history went back. */
+async function objectionAfter(
+  { clock, history }: ConnectionState,
+  check: Promise<void>,
+  call: Call,
+): Promise<QuorateError | undefined> {
+  await orTimeout(clock, CHECK_WAIT_MS, check);
+  return history.objection && noOutcomeError(call, mismatchError(history.objection));
 }
 
 type TermParts = Pick<ConnectionState, 'log' | 'attempts' | 'uplink'>;

@@ -257,3 +257,18 @@ for (const [how, check_ms, error] of [
     await Promise.all([assert.rejects(client.text.get('f/a', { timeoutMs: 50_000 }), error), clock.pass(51_000)]);
   });
 }
+
+test('a result that waits for the check is not asked for again', async (t) => {
+  const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter(ELECTED);
+  cluster.asked = [];
+  const answer = link.onSent;
+  link.onSent = (message) => {
+    const isOnlyCheck = message.requests.every(({ request }) => request.op === 'kv.timeline');
+    clock.setTimeout(() => answer?.(message), isOnlyCheck ? 300 : 1);
+  };
+  const [value] = await Promise.all([client.text.get('f/b'), clock.pass(1_000)]);
+  assert.equal(value, 'later');
+  assert.deepEqual(cluster.asked, ['kv.range', 'kv.timeline']);
+});
