@@ -20,7 +20,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   password: 'string',
   token: 'string',
   nkey: 'string',
-  creds: 'string',
+  creds: 'file',
   tls: 'object',
   inboxPrefix: 'string',
   ignoreAnnouncedServers: 'boolean',
@@ -31,7 +31,7 @@ const CONNECT_OPTIONS: OptionKinds<ConnectOptions> = {
   random: 'internal',
 };
 
-const TLS_OPTIONS: OptionKinds<TlsOptions> = { ca: 'string', cert: 'string', key: 'string' };
+const TLS_OPTIONS: OptionKinds<TlsOptions> = { ca: 'file', cert: 'file', key: 'file' };
 
 /** Turns `connect(options)` and `connect(address or connection, more)` into one checked object of options. */
 export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {

@@ -1,6 +1,6 @@
 /** Checks the options of every public call: an option is understood, or the call is refused before it does anything. */
 import { badRequest } from '../../common/api/errors.js';
-import { isBytes, isDate } from '../../common/base/realms.js';
+import { isBytes, isDate, isUrl } from '../../common/base/realms.js';
 import { didYouMean, listed, nearest } from '../../common/base/suggestions.js';
 import { describe, hasMethods } from './kinds.js';
 
@@ -12,6 +12,9 @@ const isNumber = (value: unknown): boolean => typeof value === 'number' && !Numb
 const isRecord = (value: unknown): boolean =>
   typeof value === 'object' && !(Symbol.iterator in Object(value)) && !isDate(value) && !hasMethods(value, 'then');
 
+const isFile = (value: unknown): boolean =>
+  typeof value === 'string' || isBytes(value) || isUrl(value) || Array.isArray(value);
+
 const kind = (words: string, fits: (value: unknown) => boolean) => ({ words, fits });
 
 const KINDS = {
@@ -20,6 +23,8 @@ const KINDS = {
   string: kind('a string', (value) => typeof value === 'string'),
   bigint: kind('a bigint, such as the id that lease.grant() gave', (value) => typeof value === 'bigint'),
   bytes: kind('a string or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
+  // Node's own TLS options are given as buffers, or as lists of them.
+  file: kind('a path, or the content of the file', isFile),
   list: kind('an array', Array.isArray),
   object: kind('an object', isRecord),
   function: kind('a function', (value) => typeof value === 'function'),
@@ -40,7 +45,7 @@ type KindOf<Value> = [Value] extends [boolean]
   : [Value] extends [number]
     ? 'number'
     : [Value] extends [string]
-      ? 'string' | readonly Value[]
+      ? 'string' | 'file' | readonly Value[]
       : Kind;
 
 /** Every option of a type, with the kind of its value. The type checker rejects a table that lacks an option. */

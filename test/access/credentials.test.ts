@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { connect } from '../../client/index.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import type { ProcessCluster } from '../process/support/cluster.js';
@@ -200,6 +201,14 @@ describe('TLS', () => {
     await assertWelcome('content', at(deployment), { ...target(), creds, tls: { ca: pem } }, variables);
     const reason = /the server rejected the credentials in the given content$/;
     await assertTurnedAway({ ...target(), creds: readFileSync(strange, 'utf8'), tls: { ca: pem } }, reason);
+  });
+
+  test('credentials and the authority as buffers or URLs, which Node.js takes for files too', async () => {
+    for (const read of [(file: string) => readFileSync(file), (file: string) => pathToFileURL(file)]) {
+      const files = { creds: read(credentials), tls: { ca: read(ca) } };
+      const client = await connect({ ...target(), ...(files as object) });
+      await client.close();
+    }
   });
 
   test('after a restart of the server nodes and clients are back', async () => {
