@@ -32,7 +32,7 @@ export function countingSleep(monotonic_ms: () => number, wall_ms: () => number)
   };
 }
 
-/** A smaller change between the wall clock and the monotonic clock is their rounding. */
+/** A smaller change between two clocks is their rounding. */
 const JUMP_MS = 20;
 
 /**
@@ -44,19 +44,24 @@ function countingSleepByUptime(
   wall_ms: () => number,
   uptime_ms: () => number,
 ): () => number {
-  const exact_ms = countingSleep(monotonic_ms, uptime_ms);
   let compared_ms = monotonic_ms();
   let origin_ms = wall_ms() - compared_ms;
+  let uptime_origin_ms = uptime_ms() - compared_ms;
   let slept_ms = 0;
   return () => {
     const now_ms = monotonic_ms();
+    const awake_ms = now_ms - compared_ms;
     // Falling asleep and waking up take longer than this.
-    if (Math.abs(now_ms - compared_ms) < 1) return now_ms + slept_ms;
+    if (Math.abs(awake_ms) < 1) return now_ms + slept_ms;
     compared_ms = now_ms;
     const jump_ms = wall_ms() - now_ms - origin_ms;
     if (Math.abs(jump_ms) < JUMP_MS) return now_ms + slept_ms;
     origin_ms += jump_ms;
-    slept_ms = Math.max(slept_ms, exact_ms() - monotonic_ms());
+    const gained_ms = uptime_ms() - now_ms - uptime_origin_ms;
+    if (Math.abs(gained_ms) < JUMP_MS) return now_ms + slept_ms;
+    uptime_origin_ms += gained_ms;
+    // A test's fake timers set the monotonic clock back, which is no sleep.
+    if (awake_ms > 0 && gained_ms > 0) slept_ms += gained_ms;
     return now_ms + slept_ms;
   };
 }

@@ -96,6 +96,12 @@ test(
     assert.equal(after(0, day_ms), 1_000, 'set forward');
     assert.equal(after(0, -day_ms), 1_000, 'set back');
     assert.equal(after(30_000, -day_ms), 31_000, 'suspended and set back');
+    const real_ms = time.monotonic_ms;
+    const before_ms = now_ms();
+    time.monotonic_ms = 0;
+    now_ms();
+    time.monotonic_ms = real_ms;
+    assert.equal(now_ms(), before_ms, 'fake timers have come and gone');
   },
 );
 
