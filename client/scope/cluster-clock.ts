@@ -2,7 +2,9 @@
  * The cluster's time: the median of the members' wall clocks. Delays count by it, so that a program's own clock may be
  * wrong. The client asks for it now and then, and lets its monotonic clock carry it on.
  */
+import { errorOf } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
+import { causedBy } from '../connection/errors.js';
 import { onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
 
 /** The time in milliseconds since 1970. It lies between the two, because a response takes time to arrive. */
@@ -59,7 +61,10 @@ export class ClusterClock {
   async read(options: WaitOptions, fresh_ms = FRESH_MS): Promise<Time> {
     if (!this.#isAsking && !this.#isFresh(fresh_ms)) this.#ready = this.#refresh(options.timeoutMs);
     await new Promise((resolve, reject) => {
-      const unhook = onTimeoutOrAbort(this.clock, "the cluster's time was not read", options, reject);
+      // This wait is a part of a request, so it times out as one.
+      const giveUp = (error: Error): void =>
+        reject(options.signal?.aborted ? error : causedBy(errorOf('Timeout'), error));
+      const unhook = onTimeoutOrAbort(this.clock, "the cluster's time was not read", options, giveUp);
       void this.#ready.then(resolve, reject).finally(unhook);
     });
     return this.estimate();

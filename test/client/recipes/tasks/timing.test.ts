@@ -41,13 +41,10 @@ test('calls that wait for the time together each keep their own timeout', async 
   const tasks = createTaskScheduler(client, 't');
   cluster.cutOff(client);
   const calls = [100, undefined, 200].map((timeoutMs, at) => tasks.schedule(`${at}`, null, { delayMs: 1, timeoutMs }));
-  const outcomes = Promise.allSettled(calls);
+  const outcomes = Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
   await cluster.advance(300);
   cluster.heal();
-  assert.deepEqual(
-    (await cluster.until(outcomes)).map(({ status }) => status),
-    ['rejected', 'fulfilled', 'rejected'],
-  );
+  assert.deepEqual(await cluster.until(outcomes), ['Unavailable', undefined, 'Unavailable']);
 });
 
 test('a delay counts on while the cluster is down, also that of 0.11.0', async (t) => {
