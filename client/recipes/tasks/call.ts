@@ -73,7 +73,9 @@ export class Call {
   /** Copies the result, which the program may go on changing. */
   #outcomeOf(result: unknown): Outcome {
     try {
-      return { result: parse(stringify(result) ?? 'null') };
+      // `Promise.all` gives a list of undefined for calls that return nothing.
+      const stored = Array.isArray(result) ? result.map((each: unknown) => each ?? null) : result;
+      return { result: parse(stringify(stored) ?? 'null') };
     } catch (error) {
       // Another attempt would repeat the task's effects, and return the same kind of result.
       const outcome = { ...unstoredResult(error), isFinal: true };

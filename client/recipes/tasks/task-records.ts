@@ -1,7 +1,7 @@
 /** How tasks are stored: a record for each, and a claim key of the worker that runs it. Times are the cluster's. */
 import type { TaskState } from '../../../machines/client/task.machine.js';
 import { limits } from '../../../common/limits.js';
-import { stringOf } from '../../arguments/kinds.js';
+import { nameOf } from '../../arguments/kinds.js';
 import { PLAUSIBLE_TTL_MS } from '../../convert/requests.js';
 import { compare, keyExists, op } from '../../txn.js';
 import type { Op } from '../../types.js';
@@ -60,7 +60,7 @@ export interface Task<Work = unknown> {
 
 type Settings = 'attemptsMax' | 'retryDelayMs' | 'removeAfterMs' | 'attemptTimeoutMs' | 'scheduledAtMs' | 'dueAtMs';
 
-export const taskName = (given: string): string => stringOf('the name of the task', given);
+export const taskName = (given: string): string => nameOf('the name of the task', given);
 
 export const recordKey = (prefix: string, name: string): string => `${prefix}/task/${name}`;
 /** Attached to the worker's lease, so that it is deleted when the worker dies. */

@@ -159,14 +159,14 @@ test('a task that is canceled at any moment never runs on, and runs again after 
   }
 });
 
-test('a name is a string', async (t) => {
+test('a name is a string or a number, as in every recipe', async (t) => {
   const { cluster, tasks, work, namesIn, scheduleAll } = await stage(t);
-  await scheduleAll(['', 'a/b', '\uFEFF😀']);
-  for (const name of [17, 18n, undefined, null, true, NaN, {}, ['a'], new Date(), new Uint8Array(1), '\uD800'])
+  await scheduleAll(['', 'a/b', '\uFEFF😀', 17, 18n] as string[]);
+  for (const name of [undefined, null, true, NaN, {}, ['a'], new Date(), new Uint8Array(1), '\uD800'])
     await assert.rejects(tasks.schedule(name as string, null), { code: 'InvalidArgument' });
   work({ run: () => undefined });
   await cluster.advance('1s');
-  assert.deepEqual(await namesIn('Finished'), ['', 'a/b', '\uFEFF😀']);
+  assert.deepEqual(await namesIn('Finished'), ['', 'a/b', '\uFEFF😀', '17', '18']);
 });
 
 test('the records of released versions run, and a value that is none is reported', async (t) => {
@@ -204,4 +204,12 @@ test('a worker needs no permission beside its records and claims, however many t
   await cluster.advance('1m');
   await (await cluster.client({ username: 'root', userPassword: 'secret' })).auth.disable();
   assert.deepEqual(await namesIn('Finished'), [...names, 'now']);
+});
+
+test('a task finishes if it returns the Promise.all of calls that return nothing', async (t) => {
+  const { cluster, tasks, work } = await stage(t);
+  await tasks.schedule('a', null);
+  work({ run: () => Promise.all([Promise.resolve(), Promise.resolve(0)]) });
+  await cluster.advance('1s');
+  assert.deepEqual((await tasks.task('a'))?.result, [null, 0]);
 });
