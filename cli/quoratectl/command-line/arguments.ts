@@ -154,7 +154,7 @@ function readFlag(command: Command, words: readonly string[], token: FlagToken):
   if (/^--[-=]/.test(word)) throw unreadable(`bad flag syntax: ${flagIn(word)}`);
   const long = isLong ? undefined : longFlagIn(command, word);
   if (long !== undefined) throw unreadable(`bad flag syntax: -${long}; did you mean --${long}?`);
-  const given = token.inlineValue === false ? words[index + 1] : token.value;
+  const given = givenValue(words, token);
   if (name === 'help') return { option: undefined, value: given ?? 'true' };
   const option = optionsOf(command).find((each) => each.name() === name);
   if (option === undefined) throw unknownFlag(command, name, word);
@@ -167,6 +167,13 @@ function readFlag(command: Command, words: readonly string[], token: FlagToken):
   if (wrong === undefined) return { option, value };
   const names = option.short === undefined ? option.long : `${option.short}, ${option.long}`;
   throw unreadable(`invalid argument ${quoteText(value)} for "${names}" flag: ${wrong}`);
+}
+
+function givenValue(words: readonly string[], { rawName, index, inlineValue, value }: FlagToken): string | undefined {
+  if (inlineValue === false) return words[index + 1];
+  if (rawName.startsWith('--')) return value;
+  // For `-iw=json`, Node.js leaves the `=` in the value.
+  return value?.replace(/^=(?=.)/s, '');
 }
 
 function unknownFlag(command: Command, name: string, word: string): CommandFailure {

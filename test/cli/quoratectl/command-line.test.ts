@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { version as ownVersion } from '../../../server/system/version.js';
 import { connectCluster, connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
+import { readCommandLine } from '../../../cli/quoratectl/command-line/arguments.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
+import { buildProgram } from '../../../cli/quoratectl/program.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { quoratectl } from '../../support/programs.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
@@ -50,6 +52,11 @@ test('flags and variables are understood as people write them', async () => {
     [true, false, 3_000, 5_000, join(homedir(), 'ca.pem')],
   );
   assert.deepEqual(connectOptions({ ...globals, cacert: '' }).servers, ['a:1', 'b:2']);
+});
+
+test('the last of several short flags in one word takes its value with or without =', () => {
+  const formatIn = (word: string) => readCommandLine(buildProgram(), ['txn', word]).settings.get('write-out');
+  assert.deepEqual(['-iw=json', '-iwjson', '-w=json', '-w==json'].map(formatIn), ['json', 'json', 'json', '=json']);
 });
 
 test('what is not understood is refused with what would be right', async () => {
