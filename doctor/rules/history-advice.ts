@@ -6,9 +6,14 @@ const RETENTION = '--auto-compaction-retention';
 
 export const DELETE_KEYS = `${DANGER} Delete keys you do not need (\`quoratectl del PREFIX --prefix\`), then compact.`;
 
+/** A compaction keeps the deletions at exactly its revision (B-24), and only a write makes a later revision. */
+const AFTER_COMPACTION =
+  'Wait: the last compaction is still freeing space. If the last write was a large delete, its keys need one more ' +
+  'compaction: put or delete any key, and run doctor again.';
+
 export function compactNow({ status, report }: Reported): string {
   // A second compaction at the same revision is refused.
-  if (report.compact_revision >= status.revision) return 'Wait: the last compaction is still freeing space.';
+  if (report.compact_revision >= status.revision) return AFTER_COMPACTION;
   return `${DANGER} Run \`quoratectl compaction ${status.revision}\`. It discards all history; current values stay.`;
 }
 

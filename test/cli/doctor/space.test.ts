@@ -16,10 +16,10 @@ const client = await cluster.connect({ timeoutMs: 20_000 });
 const { finds, clears, follow, untilFound } = doctorOf(cluster);
 const value = new Uint8Array(64 * 1024).map(() => Math.floor(Math.random() * 256));
 
-async function fill(keyOf: (number: number) => string): Promise<void> {
+async function fill(keyOf: (number: number) => string, each = value): Promise<void> {
   await assert.rejects(
     async () => {
-      for (let number = 0; number < 1_000; number++) await client.kv.put(keyOf(number), value);
+      for (let number = 0; number < 1_000; number++) await client.kv.put(keyOf(number), each);
     },
     (error) => isError(error, 'NoSpace'),
   );
@@ -50,6 +50,17 @@ test(
     await clears('quota');
   },
 );
+
+test('deletions that outlast a compaction at their own revision are freed by the printed steps', async () => {
+  await client.kv.put('spare', '');
+  await fill((number) => `long/${number}`.padEnd(30_000, '.'), new Uint8Array());
+  const { header } = await client.kv.delete('long/', { prefix: true });
+  await client.kv.compact(header.revision, { physical: true });
+  await finds('quota', /Wait: the last compaction.*put or delete any key/);
+  await client.kv.delete('spare');
+  await follow(await finds('quota', /\| DANGER: Run `quoratectl compaction/));
+  await clears('quota');
+});
 
 test('backups that fail, and a certificate that has ended, until their files are mended', async () => {
   const [backups = '', cert = '', key = ''] = ['backups', 'cert.pem', 'key.pem'].map((name) =>
