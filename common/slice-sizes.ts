@@ -6,6 +6,9 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
+/** The buffer of a leaf of the key index (store/state/index-leaf.ts). */
+export const LEAF_BUFFER_BYTES = 4 * KiB;
+
 export const sliceSizes = {
   /* reads */
   /** A read begins with this many keys. One that needs no more does not wait for large reads. */
@@ -32,7 +35,7 @@ export const sliceSizes = {
   flush_work: 2_500,
   flush_part_bytes: 8 * MiB,
   /** Less than a leaf's buffer, so that the entry which fills the leaf seldom needs a larger buffer. */
-  index_leaf_bytes: 4 * KiB - 384,
+  index_leaf_bytes: LEAF_BUFFER_BYTES - 384,
   /** Index pages alternate with flushes. Smaller pages would fall behind heavy writes, leaving a long journal. */
   index_page_bytes: 256 * KiB,
   index_page_step_keys: 100,

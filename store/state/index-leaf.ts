@@ -10,7 +10,7 @@
  * and a key is *alive* unless its last change deleted it.
  */
 import type { KeyValue } from '../../common/api/store-types.js';
-import { sliceSizes } from '../../common/slice-sizes.js';
+import { LEAF_BUFFER_BYTES, sliceSizes } from '../../common/slice-sizes.js';
 import {
   isAliveAt,
   isDeleted,
@@ -23,7 +23,6 @@ import {
 import { readLatin1, writeLatin1 } from '../rows/bytes.js';
 import { readVarint, varintBytes, writeVarint } from '../rows/varint.js';
 
-const BUFFER_BYTES = 4096;
 /** A packed history is decoded at each lookup and rewritten at each change. */
 const PACKED_NUMBERS_MAX = 16;
 
@@ -40,7 +39,7 @@ export class Leaf {
   /** The newest records by slot, as far as the range cache keeps them. [safety] A change of a key drops its record. */
   records: (KeyValue | undefined)[] | null = null;
 
-  #bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+  #bytes = Buffer.allocUnsafeSlow(LEAF_BUFFER_BYTES);
   /** Where each entry begins, and where the last one ends. */
   #starts = [0];
   /** The long histories, by slot. */
@@ -137,7 +136,7 @@ export class Leaf {
     const from = this.#start(slot);
     const to = this.#start(this.length);
     const right = new Leaf();
-    if (to - from > BUFFER_BYTES) right.#reallocate(to - from);
+    if (to - from > LEAF_BUFFER_BYTES) right.#reallocate(to - from);
     this.#bytes.copy(right.#bytes, 0, from, to);
     for (let n = slot + 1; n <= this.length; n++) right.#starts.push(this.#start(n) - from);
     right.#long = this.#long.splice(slot);
@@ -146,7 +145,7 @@ export class Leaf {
     this.alive -= right.alive;
     this.counted = null;
     this.records = null;
-    if (this.#bytes.length > BUFFER_BYTES) this.#reallocate(Math.max(BUFFER_BYTES, from));
+    if (this.#bytes.length > LEAF_BUFFER_BYTES) this.#reallocate(Math.max(LEAF_BUFFER_BYTES, from));
     return { bound: this.boundTo(right), right };
   }
 
@@ -163,7 +162,7 @@ export class Leaf {
 
   /** The key's slot, or the complement (~) of the slot where it would be inserted. */
   #search(key: string): number {
-    if (key.length > BUFFER_BYTES) return this.#searchLong(key);
+    if (key.length > LEAF_BUFFER_BYTES) return this.#searchLong(key);
     const bytes = this.#bytes;
     let low = 0;
     let high = this.length;
@@ -240,7 +239,8 @@ export class Leaf {
     const used = this.#start(this.length);
     const growth = this.#start(slot) + size - end;
     if (growth === 0) return;
-    if (used + growth > this.#bytes.length) this.#reallocate(Math.max(used + growth, Math.min(2 * used, BUFFER_BYTES)));
+    if (used + growth > this.#bytes.length)
+      this.#reallocate(Math.max(used + growth, Math.min(2 * used, LEAF_BUFFER_BYTES)));
     if (end < used) this.#bytes.copyWithin(end + growth, end, used);
     for (let n = slot + 1; n < starts.length; n++) starts[n] = (starts[n] as number) + growth;
   }
