@@ -26,13 +26,14 @@ function keepDigits(_name: string, value: unknown, { source = '' }: { source?: s
 /**
  * Like `JSON.stringify`, but it writes a bigint's digits, and throws for what JSON cannot represent.
  * Properties that are undefined are left out, and `toJSON` is honoured, so a Date becomes a string.
+ * With `allowsGaps`, undefined in an array becomes null.
  */
-export function stringify(value: unknown): string {
+export function stringify(value: unknown, { allowsGaps = false } = {}): string {
   let isTop = true;
   // A replacer: `JSON.stringify` calls it for the value itself, and then for each field. `this` holds that field.
   function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
     if (typeof converted === 'bigint') return json.rawJSON(String(converted));
-    const isOmitted = converted === undefined && !Array.isArray(this);
+    const isOmitted = converted === undefined && (allowsGaps || !Array.isArray(this));
     const kind = isOmitted ? undefined : (unfitKind(this[name], converted) ?? opaqueKind(converted));
     if (kind !== undefined) {
       throw new ArgumentTypeError(

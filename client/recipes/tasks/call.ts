@@ -74,8 +74,7 @@ export class Call {
   #outcomeOf(result: unknown): Outcome {
     try {
       // `Promise.all` gives a list of undefined for calls that return nothing.
-      const stored = Array.isArray(result) ? result.map((each: unknown) => each ?? null) : result;
-      return { result: parse(stringify(stored) ?? 'null') };
+      return { result: parse(stringify(result, { allowsGaps: true }) ?? 'null') };
     } catch (error) {
       // Another attempt would repeat the task's effects, and return the same kind of result.
       const outcome = { ...unstoredResult(error), isFinal: true };

@@ -209,7 +209,18 @@ test('a worker needs no permission beside its records and claims, however many t
 test('a task finishes if it returns the Promise.all of calls that return nothing', async (t) => {
   const { cluster, tasks, work } = await stage(t);
   await tasks.schedule('a', null);
-  work({ run: () => Promise.all([Promise.resolve(), Promise.resolve(0)]) });
+  work({ run: async () => ({ sent: await Promise.all([Promise.resolve(), Promise.resolve(0)]) }) });
   await cluster.advance('1s');
-  assert.deepEqual((await tasks.task('a'))?.result, [null, 0]);
+  assert.deepEqual((await tasks.task('a'))?.result, { sent: [null, 0] });
+});
+
+test("a task's result may be a list that the client has returned, whose ids become strings", async (t) => {
+  const { cluster, tasks, work } = await stage(t);
+  const client = await cluster.client();
+  const { id } = await client.lease.grant(60_000);
+  const { leases } = await client.lease.list();
+  await tasks.schedule('a', null);
+  work({ run: () => leases });
+  await cluster.advance('1s');
+  assert.deepEqual((await tasks.task('a'))?.result, [String(id)]);
 });
