@@ -110,12 +110,16 @@ function comparable<T>(
   });
 }
 
-const revisionOf = (given: number): number => wholeNumber('the revision to compare', given);
+/** A database gives a stored revision back as a bigint. */
+const counterOf = (name: string, given: number | bigint): number =>
+  wholeNumber(name, typeof given === 'bigint' ? Number(given) : given);
+
+const revisionOf = (given: number): number => counterOf('the revision to compare', given);
 
 /** Makes the comparisons of a transaction. The numbers of a missing key are 0; comparing its value gives false. */
 export const compare = {
   /** The number of puts since the key was created. */
-  version: comparable<number>('version', (given) => ({ version: wholeNumber('the version to compare', given) })),
+  version: comparable<number>('version', (given) => ({ version: counterOf('the version to compare', given) })),
   /** The revision at which the key was created. */
   createRevision: comparable<number>('create', (given) => ({ create_revision: revisionOf(given) })),
   /** The revision of the key's last change. */

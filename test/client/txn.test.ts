@@ -1,6 +1,7 @@
 /** The transaction builder and the options of calls, as requests. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { compare, keyExists, keyMissing, op } from '../../client/txn.js';
 import type { TxnBuilder } from '../../client/types.js';
 import { benchOf, errorOfCall } from './client-of.js';
@@ -79,6 +80,14 @@ test('comparisons and operations become what the wire carries', async () => {
   assert.deepEqual([nested.txn.compare.length, nested.txn.success.length, nested.txn.failure.length], [1, 1, 1]);
   message?.answerAll();
   assert.equal((await call).succeeded, true);
+});
+
+test('a revision or a version may be a bigint, as databases return 64-bit columns', () => {
+  for (const target of [compare.version, compare.createRevision, compare.modRevision]) {
+    const equals = target('a').equals as (given: unknown) => unknown;
+    assert.equal(inspect(equals(7n), { depth: null }), inspect(equals(7), { depth: null }));
+    assert.throws(() => equals(2n ** 53n), /must be a whole number/);
+  }
 });
 
 test('a transaction that only reads locally goes to any member; one without operations does not', async () => {
