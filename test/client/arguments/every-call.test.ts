@@ -37,6 +37,8 @@ function mistakesIn(name: string, right: readonly unknown[]): Mistake[] {
     takesOptions || IGNORES_SURPLUS.test(name) ? [] : [[[...plain, BORROWED], /takes no options/]];
   const wrong = right.flatMap((argument, at): Mistake[] => {
     const instead = (wrong: unknown, message = /./): Mistake => [plain.with(at, wrong), message];
+    // A note is for people, and JSON keeps it however it was cut.
+    if (argument === 'note') return [instead(NONSENSE), instead({})];
     if (typeof argument === 'string') return [instead(NONSENSE), instead({}), instead('half of 😀'.slice(0, -1))];
     if (!(argument instanceof Options)) return [instead(NONSENSE)];
     const known = new Set(calls.get(name)).difference(INTERNAL);

@@ -160,6 +160,14 @@ test('progress goes forward to 100 %, stays there, and ends those who follow it'
   assert.deepEqual(cluster.keys(), ['/work']);
 });
 
+test('a note may be cut in the middle of a character', async () => {
+  const { client } = modelCluster();
+  const note = '😀'.slice(0, 1);
+  const work = await startWork(client, '/work');
+  await work.report(100, note);
+  assert.deepEqual(await Array.fromAsync(followWork(client, '/work')), [{ percent: 100, note }]);
+});
+
 test('the end of work is written once, also while an earlier report is in flight', async () => {
   const { client } = modelCluster();
   const work = await startWork(client, '/work');
