@@ -113,7 +113,9 @@ for (const [place, roundTrip] of Object.entries(PLACES)) {
     const client = await cluster.client();
     const kept = { id: 1234567890123456789n, list: [1.5, 'text', null] };
     assert.deepEqual(await roundTrip(client.namespace('kept/'), kept), kept);
-    for (const [at, [value]] of LOSSES.entries()) {
+    for (const [at, [value, reason]] of LOSSES.entries()) {
+      // A task may return the Promise.all of calls that return nothing.
+      if (place === "a task's result" && reason.endsWith('is undefined')) continue;
       const storing = roundTrip(client.namespace(`lost/${at}/`), { lossy: value });
       await assert.rejects(storing, /which JSON cannot represent/);
     }
