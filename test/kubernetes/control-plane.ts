@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Endpoint } from './endpoint.js';
 import { adminOf, commandOf, folderOf, hosts, runKubeadm } from './kubeadm.js';
+import { Lister } from './lister.js';
 import { leaderOf, Member } from './members.js';
 import { storeRequests, total } from './metrics.js';
 import { Pods, podsPath } from './pods.js';
@@ -131,6 +132,8 @@ export async function runControlPlane(directory: string, isBusy: boolean): Promi
     await writer.start();
     await sleep(50); // They take turns, which halves the error of the gap.
   }
+  const lister = new Lister(api);
+  await lister.start();
   await pods.allRun('first');
   report(`${pods.count} pods run`);
 
@@ -145,6 +148,8 @@ export async function runControlPlane(directory: string, isBusy: boolean): Promi
   report('the second rollout is complete');
 
   await Promise.all(writers.map((each) => each.verify(members)));
+  await lister.verify();
+  report('each list through RangeStream was whole');
   await until('the watch of pods equals their list', async () =>
     isDeepStrictEqual(versionsOf((await api.call<List>('GET', podsPath)).items), versionsOf(pods.watched.values())),
   );

@@ -11,7 +11,7 @@ import { Endpoint } from './endpoint.js';
 import { storeRequests } from './metrics.js';
 import { Pods } from './pods.js';
 import { killAll, start, stop, until } from './processes.js';
-import { controlPlanePrograms, fail, newDirectory } from './programs.js';
+import { buildControlPlane, controlPlanePrograms, fail, newDirectory } from './programs.js';
 
 interface Page {
   readonly metadata: { readonly continue?: string };
@@ -22,7 +22,7 @@ const run_max_s = 300;
 const kubelet_calls_max = 16;
 const lone_objects = 100;
 const [endpoints = '', podCount = ''] = process.argv.slice(2);
-const directory = newDirectory(controlPlanePrograms);
+const directory = newDirectory(controlPlanePrograms, buildControlPlane);
 
 const abandon = (reason: string) => fail(`${reason}\nlogs are kept in ${directory}`);
 process.on('exit', killAll);

@@ -1,5 +1,5 @@
 /**
- * `npm run test:kubernetes`: finds or installs the programs, then runs `steps.ts` in namespaces of its own.
+ * `npm run test:kubernetes`: finds or builds the programs, then runs `steps.ts` in namespaces of its own.
  * There kubeadm's ports are free, nothing else can be reached, and every process ends with the run.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -10,13 +10,13 @@ import { fileURLToPath } from 'node:url';
 import { Command, Option } from 'commander';
 import { hosts } from './kubeadm.js';
 import type { Run } from './processes.js';
-import { cache, controlPlanePrograms, fail, newDirectory, root, runOrFail } from './programs.js';
+import { buildControlPlane, cache, controlPlanePrograms, fail, newDirectory, root, runOrFail } from './programs.js';
 
 function realEtcd(): string {
   const candidates = (process.env['PATH'] ?? '').split(delimiter).map((folder) => resolve(folder, 'etcd'));
-  const program = candidates.find((path) => existsSync(path)) ?? fail('--store etcd needs etcd 3.6 or later on PATH');
+  const program = candidates.find((path) => existsSync(path)) ?? fail('--store etcd needs etcd 3.7 or later on PATH');
   const version = /Version: (\S+)/.exec(spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout)?.[1];
-  if (/^3\.[0-5]\./.test(version ?? '')) fail(`${program} is etcd ${version}: kubeadm's flags need 3.6 or later`);
+  if (/^3\.[0-6]\./.test(version ?? '')) fail(`${program} is etcd ${version}: RangeStream needs 3.7 or later`);
   return program;
 }
 
@@ -49,7 +49,7 @@ runOrFail('this needs Linux with user namespaces, and iproute2', 'unshare', [...
 const etcd = store === 'etcd' ? realEtcd() : join(root, 'deploy', 'bin', 'quorate-etcd');
 const controller = only === 'kubeadm' ? undefined : buildController();
 
-const directory = newDirectory(['kubeadm', ...controlPlanePrograms]);
+const directory = newDirectory(['kubeadm', ...controlPlanePrograms], buildControlPlane);
 symlinkSync(etcd, join(directory, 'bin', 'etcd'));
 
 const run: Run = { directory, controller, withKubeadm: only !== 'envtest', isBusy: busy === true };

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { version } from '../../../server/system/version.js';
 import { until } from '../../kubernetes/processes.js';
-import { controlPlanePrograms, fail, newDirectory, root } from '../../kubernetes/programs.js';
+import { cache, controlPlanePrograms, fail, newDirectory, root, runOrFail } from '../../kubernetes/programs.js';
 import { createCgroups, removeCgroup } from './cgroups.js';
 import { cniFolder, host } from './node.js';
 
@@ -20,6 +20,17 @@ const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '
 function find(name: string): string {
   const found = folders.map((folder) => resolve(folder, name)).find((path) => existsSync(path));
   return found ?? fail(`${name} is missing: apt-get install ${debianPackages}`);
+}
+
+/** From 1.35 on, the kubelet refuses cgroups of version 1 by default. */
+function installKubernetes(): string {
+  const release = '1.34.3';
+  const prefix = join(cache, `kubernetes-${release}`);
+  const packages = [`kubernetes-server=${release}`, `kubernetes-client=${release}`, 'kubernetes-helm=4.2.0'];
+  const args = ['create', '--yes', '--quiet', `--prefix=${prefix}`, '--override-channels', '--channel=conda-forge'];
+  const advice = 'install micromamba, or set KUBERNETES_BIN to a folder with the programs';
+  if (!existsSync(join(prefix, 'bin', 'helm'))) runOrFail(advice, 'micromamba', [...args, ...packages]);
+  return join(prefix, 'bin');
 }
 
 const { image, shell, staleDns } = new Command('npm run test:chart --')
@@ -34,7 +45,8 @@ if (!existsSync(image)) fail(`${image} is missing: build it with npm run release
 const programs = ['buildah', 'catatonit', 'containerd', 'ctr', 'dnsmasq', 'ip', 'iptables', `${cniFolder}/ptp`].map(
   find,
 );
-const directory = newDirectory(['kubeadm', 'kubelet', 'kube-proxy', 'kubectl', 'helm', ...controlPlanePrograms]);
+const kubernetes = ['kubeadm', 'kubelet', 'kube-proxy', 'kubectl', 'helm', ...controlPlanePrograms];
+const directory = newDirectory(kubernetes, installKubernetes);
 const bin = join(directory, 'bin');
 for (const path of programs) symlinkSync(path, join(bin, basename(path)));
 symlinkSync(join(root, 'deploy', 'bin', 'quorate-etcd'), join(bin, 'etcd'));
