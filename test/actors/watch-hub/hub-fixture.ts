@@ -12,7 +12,7 @@ import { watchHubActor } from '../../../actors/watch-hub/watch-hub.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
-import { bytesOf, Driver, eagerClock } from '../../store/kv-steps.js';
+import { bytesOf, Driver, eagerClock, type Step } from '../../store/kv-steps.js';
 import { silentLogger, startedAt, testInput, testPorts, testSettings } from '../test-ports.js';
 
 /** An event of this key cannot be encoded. */
@@ -53,11 +53,11 @@ export async function openHub(commit = 0, logger = silentLogger) {
   const deliver = (message: WatchHubMessage): void => post(system, 'watchHub', message);
 
   /** Writes, and notifies the hub unless the test delays or drops that. */
-  const write = async (...operations: CommandBody[]) => {
+  const write = async (...operations: Step[]) => {
     const changes = await driver.runForWritten(...operations);
     return { changes, told: () => deliver({ type: 'applied', changes }) };
   };
-  const run = async (...operations: CommandBody[]): Promise<void> => (await write(...operations)).told();
+  const run = async (...operations: Step[]): Promise<void> => (await write(...operations)).told();
 
   const open = (first: WatchCreate, window_bytes = 0, bytes = 10) => {
     const received: WatchMessage[] = [];
@@ -134,8 +134,8 @@ export async function openHub(commit = 0, logger = silentLogger) {
     },
     tick: (ms: number) => deliver({ type: 'tick', now_ms: (now_ms += ms) }),
     /** Lets what the store was asked for come back. */
-    settle: async () => {
-      for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
+    settle: async (turns = 100) => {
+      for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
     },
   };
 }
