@@ -27,6 +27,8 @@ export const sliceSizes = {
   history_scanned_bytes: 4 * MiB,
   /** No rate limit counts the bytes that a scan skips. After this many, the key index takes over if it can. */
   history_skipped_bytes: 64 * KiB,
+  /** If more than one change in this many matches, a scan is cheaper than fetching each change. */
+  history_sparse_changes: 16,
   /** A range with more changes is scanned, because using the key index sorts them again on each call. */
   history_sorted_changes: 256,
 
@@ -45,6 +47,8 @@ export const sliceSizes = {
   swept_first_records: 8,
 
   /* the archive, restores and replicas */
+  /** Once the changes that wait for the archive take this much memory, further revisions keep only their stamps. */
+  archive_backlog_bytes: 32 * MiB,
   /** A batch ends with the revision that reaches this size. */
   archive_batch_bytes: 4 * MiB,
   /** A block is closed after the record that makes its body reach this size. */

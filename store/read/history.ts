@@ -35,8 +35,6 @@ const PAGE_BYTES = 64 * 1024;
 const FEW_KEYS = 2_000;
 /** The index takes over from a scan that has skipped much, for ranges up to this size. */
 const LARGE = { keys: 20_000, changes: 10_000 };
-/** If more than one change in this many matches, a scan is cheaper than fetching each change. */
-const SPARSE = 16;
 
 export async function readHistory(state: StoreState, request: HistoryRequest): Promise<History> {
   const history = await readPart(state, request);
@@ -236,7 +234,8 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       }
       last = main;
       inOrder(main, sub);
-      if (mayUseIndex && skipped_bytes >= sliceSizes.history_skipped_bytes && skipped >= SPARSE * found.events.length) {
+      const isSparse = skipped >= sliceSizes.history_sparse_changes * found.events.length;
+      if (mayUseIndex && isSparse && skipped_bytes >= sliceSizes.history_skipped_bytes) {
         mayUseIndex = false;
         const histories = historiesOf(state, spans, main, LARGE);
         if (histories !== null) return collectFromIndex(state, histories, { main, sub }, found);

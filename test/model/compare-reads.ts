@@ -15,7 +15,16 @@ export interface Expected {
 }
 
 const span = (key: string, end: string): KeyRange => ({ key: bytesOf(key), range_end: bytesOf(end) });
-const RANGES = [[span('\0', '\0')], [span('c', 'd')], [span('c', '')], [span('a', 'b'), span('ca', '\0')]];
+const RANGES = [
+  [span('\0', '\0')],
+  [span('c', 'd')],
+  [span('c', '')],
+  [span('a', 'b'), span('ca', '\0')],
+  // A scan for these takes the first changes of a transaction, and skips its others.
+  [span('a', 'c')],
+  [span('a', ''), span('cb', '')],
+];
+const HISTORY_REVISIONS = 12;
 const isInAny = (key: Uint8Array, ranges: readonly KeyRange[]): boolean => ranges.some((each) => isInRange(key, each));
 const recentRevision = ({ revision, compact_revision }: KvModel, random: Random): number =>
   Math.max(1, compact_revision, revision - random(13));
@@ -103,6 +112,49 @@ async function compareHistory(store: MvccStore, { model, events }: Expected, ran
   const previous = ({ kv }: StoreEvent) =>
     request.prev_kv && kv.version !== 1 ? pairAt(model, kv.key, kv.mod_revision - 1) : null;
   assert.deepEqual(plain(found.map(({ prev_kv }) => prev_kv)), plain(wanted.map(previous)));
+}
+
+/** A later change of its key in the same revision has overwritten it, so a compaction there may remove it. */
+const isOverwritten = ({ kv }: StoreEvent, at: number, events: readonly StoreEvent[]): boolean =>
+  events
+    .slice(at + 1)
+    .some((later) => later.kv.mod_revision === kv.mod_revision && Buffer.compare(later.kv.key, kv.key) === 0);
+
+/** For a store at rest: each watched range, from each recent revision, up to some change or to the end. */
+export async function compareAllHistories(store: MvccStore, { model, events }: Expected, random: Random) {
+  const { compact_revision, revision } = model;
+  const subs = new Map<number, number>();
+  const changes = events.map((event) => {
+    const main = event.kv.mod_revision;
+    const sub = subs.get(main) ?? 0;
+    subs.set(main, sub + 1);
+    return { event, main, sub };
+  });
+  const withoutLost = (some: readonly StoreEvent[]) =>
+    plain(some.filter((event, at) => event.kv.mod_revision > compact_revision || !isOverwritten(event, at, some)));
+  const request = { prev_kv: false, in_parts: true, bytes_max: Infinity, revisions_max: Infinity };
+  for (const ranges of RANGES) {
+    const all = changes.filter(({ event }) => isInAny(event.kv.key, ranges));
+    if (compact_revision > 1) {
+      await assert.rejects(store.history({ ...request, ranges, from: compact_revision - 1 }), /compacted/);
+    }
+    for (let first = Math.max(2, compact_revision, revision - HISTORY_REVISIONS); first <= revision; first++) {
+      const before = { main: Math.min(revision + 1, first + 1 + random(HISTORY_REVISIONS)), sub: random(3) };
+      const space = { bytes: oneOf(random, [1, 2, Infinity]), sizeOf: () => 1 };
+      const found: StoreEvent[] = [];
+      for (let from = first, sub = 0; from < before.main + Math.sign(before.sub) && from <= revision;) {
+        const part = await store.history({ ...request, ranges, from, sub, before, space });
+        const some = part.revisions.flatMap((each) => each.events);
+        assert.ok(some.length <= space.bytes, 'a part fits its space');
+        assert.ok(part.upTo >= from || part.next_sub > sub, 'each part moves on');
+        found.push(...some.map(({ event }) => event));
+        from = part.upTo + 1;
+        sub = part.next_sub;
+      }
+      const wanted = all.filter(({ main, sub }) => main >= first && (main - before.main || sub - before.sub) < 0);
+      assert.deepEqual(withoutLost(found), withoutLost(wanted.map(({ event }) => event)));
+    }
+  }
 }
 
 async function compareKeyChanges(store: MvccStore, { model, events }: Expected, random: Random): Promise<void> {

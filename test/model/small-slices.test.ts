@@ -7,7 +7,7 @@ import { runRebuilds } from '../store/restore/rebuild-run.js';
 import { setLimits, setSmallSlices } from '../support/limits.js';
 import { runStore, TIGHT } from './store-run.js';
 
-for (const seed of [101, 102]) {
+for (const seed of [101, 102, 103, 104, 105, 106]) {
   test(`the store and the model agree over a run with crashes, seed ${seed}`, (t) => {
     setSmallSlices(t);
     if (seed % 2 === 0) setLimits(t, TIGHT);

@@ -8,14 +8,15 @@ import { memoryCosts } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
 import type { Entry, Index } from '../../common/raft-types.js';
 import type { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import type { Engine } from '../../store/engine/ports.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { numberOfKey, prefixRange, requestsPrefix } from '../../store/rows/keys.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { emptyModel, step } from './kv-model.js';
 import { memoryStore } from '../support/memory-store.js';
-import { compareLoneReads, compareReads, type Expected } from './compare-reads.js';
+import { compareAllHistories, compareLoneReads, compareReads, type Expected } from './compare-reads.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
-import { ALL, clusterOf, eagerClock, entryOf, plain, remove } from '../store/kv-steps.js';
+import { ALL, clusterOf, compact, eagerClock, entryOf, plain, put, remove, txn } from '../store/kv-steps.js';
 import { ADD_ROOT, anyCommand, makeRandom, ROOT_USER } from '../store/random-operations.js';
 import { contentOf, PagedEngines } from './store-content.js';
 
@@ -31,6 +32,11 @@ export const TIGHT = {
 };
 /** A sweep of these few keys takes far fewer turns of the event loop. */
 const TURNS_MAX = 10_000;
+const SLOW_FETCH_TURNS = 100;
+
+async function passTurns(turns: number): Promise<void> {
+  for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+}
 
 interface Logged extends Expected {
   readonly entry: Entry;
@@ -103,6 +109,31 @@ async function installSnapshot(store: MvccStore, disk: MemoryEngineFactory): Pro
   return mark.index;
 }
 
+/** Flushes, unless the power fails after this many writes. Resolves with whether the flush has succeeded. */
+async function flushUntilCrash(store: MvccStore, disk: MemoryEngineFactory, writes: number): Promise<boolean> {
+  let left = writes;
+  disk.beforeWrite = async () => {
+    if (left-- === 0) disk.crash((unsynced) => unsynced);
+  };
+  const [{ status }] = await Promise.allSettled([store.flush()]);
+  disk.beforeWrite = null;
+  return status === 'fulfilled';
+}
+
+/** The fetches that begin in the next turns take so long that a flush and a sweep could finish before them. */
+async function delayFetches(engine: Engine): Promise<void> {
+  const getMany = engine.getMany.bind(engine);
+  engine.getMany = (keys) => passTurns(SLOW_FETCH_TURNS).then(() => getMany(keys));
+  await passTurns(3);
+  engine.getMany = getMany;
+}
+
+/** These leave no record that earlier reads need. The compacted revision itself loses the put of `c`. */
+const overtaking = (revision: number): readonly CommandBody[] => [
+  txn([], [...['a', 'b', 'c', 'ca', 'cb', 'd'].map((key) => put(key, 'newer')), remove('c')]),
+  compact(revision + 1),
+];
+
 /** One member's run over a log of random commands; `log` is continued as long as it must be. */
 export async function runStore(seed: number, operations: number): Promise<void> {
   const random = makeRandom(seed);
@@ -115,10 +146,35 @@ export async function runStore(seed: number, operations: number): Promise<void> 
   let store = openStore(disk);
   await store.open(DIRECTORY);
   let written = 0;
+  /** No read has filled the caches since the start, so the commands must fetch their records. */
+  let isCold = false;
+
+  /** A restart empties the caches. The stored key index still lists what was swept since its checkpoint. */
+  const reopen = async (): Promise<void> => {
+    const { directory } = store;
+    written = (await store.flush()).index;
+    await store.close();
+    await store.open(directory);
+  };
+  const overtakeReads = async (): Promise<void> => {
+    const first = log.length;
+    for (const operation of overtaking(expectedAt(first).model.revision)) {
+      log.push(logged(log.length + 1, expectedAt(log.length), operation));
+    }
+    await reopen();
+    const writing = delayFetches(disk.opened.get(store.directory) as Engine)
+      .then(() => store.apply(log.slice(first).map(({ entry }) => entry)))
+      .then(() => store.flush());
+    await Promise.all([compareReads(store, expectedAt(first), random), writing]);
+    await store.compacted(store.applied.compact_revision);
+    await reopen();
+    await compareAllHistories(store, expectedAt(log.length), random);
+  };
 
   while (store.applied.index < operations) {
+    if (store.applied.index === log.length && random(15) === 0) await overtakeReads();
     const first = store.applied.index;
-    const last = first + 1 + random(8);
+    const last = first + 1 + random(isCold ? 20 : 8);
     while (log.length < last) {
       const before = expectedAt(log.length);
       const earlier = log.at(-1 - random(15));
@@ -128,7 +184,8 @@ export async function runStore(seed: number, operations: number): Promise<void> 
       else log.push(logged(log.length + 1, before, operation));
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    const reading = compareReads(store, expectedAt(first), random);
+    const reading = isCold ? null : compareReads(store, expectedAt(first), random);
+    isCold = false;
     const [results] = await Promise.all([store.apply(log.slice(first, last).map(({ entry }) => entry)), reading]);
     for (const { index, result } of results) {
       assert.deepEqual(plain(result), plain(log[index - 1]?.decision ?? result), `decision at ${index}`);
@@ -138,20 +195,23 @@ export async function runStore(seed: number, operations: number): Promise<void> 
     await compareReads(store, expectedAt(last), random);
     if (writing !== null) written = (await writing).index;
     const fate = random(10);
+    const isTorn = fate === 4 || fate === 5;
     const counts = fate === 0 ? await countsAtRest(store) : null;
-    if (fate === 0 || random(3) === 0) {
+    if (fate === 0 || (!isTorn && random(3) === 0)) {
       const done = await store.flush();
       written = done.index;
       assert.equal(done.revision, expectedAt(written).model.revision);
     }
     await compareReads(store, expectedAt(last), random);
+    if (fate < 3) await compareAllHistories(store, expectedAt(last), random);
     assert.equal(store.status.keys, expectedAt(written).model.contents.at(-1)?.size);
 
     if (fate === 3) assert.equal(await installSnapshot(store, disk), written);
-    if (fate > 2) continue;
+    if (fate > 2 && !isTorn) continue;
     const { directory } = store;
     if (fate < 2) await store.close();
-    else disk.crash((unsynced) => random(unsynced + 1));
+    if (isTorn && (await flushUntilCrash(store, disk, random(4)))) written = last;
+    if (fate >= 2) disk.crash((unsynced) => random(unsynced + 1));
     assert.ok((await oldestRequestRow(disk, directory)) > written - limits.request_window_entries);
     store = openStore(disk);
     assert.equal((await store.open(directory)).applied, written, 'what was written is there, and nothing else');
@@ -165,6 +225,8 @@ export async function runStore(seed: number, operations: number): Promise<void> 
       new Map([...store.leases.all()].map((lease) => [lease.id, lease])),
       expectedAt(written).model.leases,
     );
+    isCold = random(2) === 0;
+    if (isCold) await reopen();
   }
   await steady.apply(log.slice(steady.applied.index, store.applied.index).map(({ entry }) => entry));
   assert.deepEqual(await countsAtRest(store), await countsAtRest(steady));

@@ -11,8 +11,6 @@ import { encodeRecord } from '../../../store/state/revision-record.js';
 import type { NodePorts } from '../../shared/ports.js';
 import { AuthBacklog } from './auth-backlog.js';
 
-/** Once the waiting changes take this much memory, further revisions keep only their stamps. */
-const BYTES_MAX = 32 * 1024 * 1024;
 /** What a change takes in memory besides its key and value. */
 const CHANGE_BYTES = 256;
 /** Once this many revisions wait, further revisions are not kept at all. */
@@ -55,7 +53,7 @@ export class Backlog {
     if (operation.type.startsWith('auth.')) this.auth.add(stamp, entry.index, operation);
     else this.auth.observe(revision);
     if (changes.length === 0 || this.#waiting.size >= STAMPS_MAX) return;
-    const fits = this.#bytes < BYTES_MAX;
+    const fits = this.#bytes < sliceSizes.archive_backlog_bytes;
     const bytes = fits ? changes.reduce((sum, { kv }) => sum + CHANGE_BYTES + pairBytes(kv), 0) : 0;
     this.#bytes += bytes;
     this.#waiting.set(revision, { stamp, leases: this.#leasesOf(changes), changes: fits ? changes : null, bytes });

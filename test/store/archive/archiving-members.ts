@@ -65,7 +65,8 @@ export function archivingMembers(t: TestContext) {
         await until('the archive is surveyed', () => archiver.state().survey !== null, { every_ms: 2 });
       },
       archived: async () => {
-        await until('all is archived', () => [...running].every((each) => each.state().revision >= kv.status.revision));
+        const isArchived = (): boolean => [...running].every((each) => each.state().revision >= kv.status.revision);
+        await until('all is archived', isArchived, { every_ms: 2 });
       },
       /** Resolves with the file's path. */
       backUp: async () => {

@@ -128,7 +128,7 @@ async function compareRestores(members: Members, moments: readonly Moment[], ran
 export async function runRebuilds(t: TestContext, seed: number): Promise<ReadonlySet<CommandType>> {
   const random = makeRandom(seed);
   const members = archivingMembers(t);
-  const { kv, run, start, backUp, content } = await members.member();
+  const { kv, run, start, archived, backUp, content } = await members.member();
   const moments: Moment[] = [];
   let hasTtls = true;
   const work = async (commands: number, isMissed: boolean): Promise<void> => {
@@ -136,6 +136,8 @@ export async function runRebuilds(t: TestContext, seed: number): Promise<Readonl
       const command = random(2) === 0 ? randomAuthCommand(random) : anyCommand(random, kv.status.revision);
       // It would leave a gap in the archive.
       if (isMissed && command.type === 'compact') continue;
+      // So would a compaction of changes that did not fit into the archiver's memory.
+      if (command.type === 'compact') await archived();
       const result = await run(command);
       if (result?.type === 'error') continue;
       hasTtls &&= !isMissed;
