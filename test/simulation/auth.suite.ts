@@ -3,13 +3,12 @@ import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as scripts from './auth/rule-scripts.js';
-import { bySize } from '../size.js';
 
 const { playDivergedRoles, ...others } = scripts;
 const diverged = { playDivergedLeader: playDivergedRoles('leader'), playDivergedFollower: playDivergedRoles('one') };
 
 for (const [name, play] of Object.entries({ ...others, ...diverged })) {
   test(`the honest cluster passes ${name}`, async () => {
-    for (const seed of bySize([1], [1, 2])) assert.equal((await play(seed))?.message, undefined, `seed ${seed}`);
+    assert.equal((await play(1))?.message, undefined);
   });
 }

@@ -4,14 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultPut } from '../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
+import { revisionAt } from '../../common/revision-clock.js';
 import type { Disk } from '../../store/engine/ports.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { replace } from '../model/replace.js';
-import type { ClusterMember } from './engine/cluster.js';
+import type { ClusterMember, ClusterTwist } from './engine/cluster.js';
 import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { raftOf } from './members/machines.js';
 import { mustBeRestored, restored, restoreOn, restoreVariants } from './variants/restore-variants.js';
-import { type Scene, succession } from './variants/succession-variants.js';
+import { loseMajority, type Scene, succession } from './variants/succession-variants.js';
 
 const play = (title: string, script: (scene: Scene) => Promise<void>): void =>
   void test(title, async () => assert.ifError(await succession(script)(1)));
@@ -21,6 +22,55 @@ for (const variant of restoreVariants) {
     assert.ifError(await variant.play?.(1));
   });
 }
+
+const MINUTE_MS = 60_000;
+const YEAR_MS = 365 * 24 * 60 * MINUTE_MS;
+/** The clock's revision is then still below the ordinary jump. In other simulations, it is negative. */
+const EARLY_MS = Date.UTC(2026, 0, 1) + MINUTE_MS;
+
+/** `succession` adds a minute for each start. The clocks of r1 and r3 are wrong. */
+const clocksAt =
+  (wall_ms: number): ClusterTwist =>
+  (name) => {
+    const error_ms = { r1: YEAR_MS, r3: -YEAR_MS }[name] ?? 0;
+    return { ports: (own) => ({ ...own, clock: { ...own.clock, wall_ms: () => wall_ms + error_ms } }) };
+  };
+
+function assertOfClock(revision: number, wall_ms: number): void {
+  assert.ok(revision >= revisionAt(wall_ms) && revision < revisionAt(wall_ms + 10 * MINUTE_MS), `${revision}`);
+}
+
+test("[safety] a restored cluster begins at its median clock's revision, or at a large jump", async () => {
+  const names = ['r1', 'r2', 'r3'];
+  for (const [wall_ms, jump, isOfClock] of [
+    [EARLY_MS, 1e9, true],
+    [EARLY_MS, 3e9, false],
+    [EARLY_MS + YEAR_MS, 3e9, true],
+    [EARLY_MS + YEAR_MS, 0, false],
+  ] as const) {
+    const script = succession(async (s) => {
+      s.stopAll();
+      const members: ClusterMember[] = [];
+      for (const name of names) members.push(s.start(await restored(s, name, names, 'v', jump)));
+      await s.leader(members);
+      const { revision } = (await s.done((await s.connect()).kv.put('new', 'v'))).header;
+      if (isOfClock) assertOfClock(revision, wall_ms);
+      else assert.equal(revision, jump + 3);
+      const isWhole = ({ kv }: ClusterMember): boolean => kv?.status.revision === revision && kv.status.keys === 2;
+      await s.until('all have that revision', () => members.every(isWhole));
+    });
+    assert.ifError(await script(1, clocksAt(wall_ms)));
+  }
+});
+
+test('[safety] a forced cluster begins at the revision of its clock', async () => {
+  const script = succession(async (s) => {
+    await loseMajority(s);
+    await s.leader([s.force()]);
+    assertOfClock((await s.done((await s.connect()).kv.get('last'))).header.revision, EARLY_MS + YEAR_MS);
+  });
+  assert.ifError(await script(1, clocksAt(EARLY_MS + YEAR_MS)));
+});
 
 /** Calls `before` ahead of each operation that makes something durable. */
 function intercepted(disk: Disk, before: () => Promise<void>): Disk {

@@ -55,8 +55,8 @@ export function createClusterWitness(): ClusterWitness {
       };
       const keeping = (entries: readonly Entry[]): void => judge(() => checks.keeping(witness, entries));
       const identity = replace(ports.identity, {
-        open: async (name, cluster_name) => {
-          const found = await ports.identity.open(name, cluster_name);
+        open: async (name, cluster_name, wall_ms) => {
+          const found = await ports.identity.open(name, cluster_name, wall_ms);
           id = found.member_id;
           return found;
         },

@@ -20,15 +20,27 @@ function backupOf(value: string): ImportSource {
   return { sha256: value, revision: 2, compact_revision: -1, leases: () => [], history };
 }
 
-export const restoreOn = ({ name, engines }: ClusterMember, disk: Disk, members: readonly string[], value = 'v') =>
+export const restoreOn = (
+  { name, engines }: ClusterMember,
+  disk: Disk,
+  members: readonly string[],
+  value = 'v',
+  jump = 1e9,
+) =>
   restoreDirectory({ disk, engines, name, members, cluster_name: 'simulated' }, (engine) =>
-    importState(backupOf(value), engine, 1e9, () => undefined),
+    importState(backupOf(value), engine, jump, () => undefined),
   );
 
 /** A new machine with a restored directory, not yet started. */
-export async function restored(s: Scene, name: string, members = [name], value = 'v'): Promise<ClusterMember> {
+export async function restored(
+  s: Scene,
+  name: string,
+  members = [name],
+  value = 'v',
+  jump = 1e9,
+): Promise<ClusterMember> {
   const member = s.cluster.add(name, {});
-  await s.done(restoreOn(member, member.disk.mount(createIncarnation(s.cluster.world)), members, value));
+  await s.done(restoreOn(member, member.disk.mount(createIncarnation(s.cluster.world)), members, value, jump));
   return member;
 }
 

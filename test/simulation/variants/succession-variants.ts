@@ -67,10 +67,10 @@ export const succession =
     const withWallClock: ClusterTwist = (name) => {
       const given = twist?.(name) ?? {};
       const offset_ms = 60_000 * boots++;
-      const ports = (own: NodePorts): NodePorts => ({
-        ...(given.ports?.(own) ?? own),
-        clock: { ...own.clock, wall_ms: () => own.clock.wall_ms() + offset_ms },
-      });
+      const ports = (own: NodePorts): NodePorts => {
+        const { clock, ...others } = given.ports?.(own) ?? own;
+        return { ...others, clock: { ...clock, wall_ms: () => clock.wall_ms() + offset_ms } };
+      };
       return { ...given, ports };
     };
     return playCluster(seed, withWallClock, async (stage) => script(await sceneOf(stage)));
