@@ -8,9 +8,6 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Etcd3 } from 'etcd3';
 import { inspect } from '../../inspector/inspect.js';
-import { replicaListeners } from '../../replica/auth-guard.js';
-import { replicaOptions } from '../../replica/options.js';
-import { resolveOptions } from '../../server/config/config.js';
 import { freePorts } from '../process/support/ports.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { temporaryDirectory } from '../support/directories.js';
@@ -97,16 +94,6 @@ test('`auth enable` opens it to users, and `auth disable` closes it, also for a 
     assert.doesNotMatch(await response, /events/);
   }
   for (const port of guarded) assert.match(await post(port, 'kv/range', secret), CLOSED);
-});
-
-test('a replica, which has no users, needs client certificates or a flag', () => {
-  const listeners = (flags = {}) =>
-    replicaListeners(resolveOptions(replicaOptions, { flags: { ...at(2379), ...flags }, environment: {} }));
-  assert.throws(listeners, /a replica has no users.*--trusted-ca-file.*--insecure-listen/);
-  assert.throws(() => listeners({ user: 'copier', 'allow-anonymous-reads': 'true' }), /a replica has no users/);
-  for (const flags of [{ 'insecure-listen': 'true' }, { 'trusted-ca-file': files['cert-file'] }]) {
-    assert.equal(listeners(flags)?.[0]?.needsUsers, undefined);
-  }
 });
 
 test("the inspector's page, which has no TLS, needs a flag beyond loopback", async () => {

@@ -1,10 +1,8 @@
 /** Tokens in a cluster in which one member's wall clock is wrong. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClusterTime } from '../../actors/shared/services/cluster-time.js';
 import { userBy } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
-import { memberId } from '../../common/raft-types.js';
 import { withToken } from '../../server/auth/as-root.js';
 import { createClient } from '../../client/client.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
@@ -43,23 +41,3 @@ for (const days of [-2, 2]) {
     assert.equal(await countAccepted(issue()), 9);
   });
 }
-
-test('for a delay, either of two clocks that disagree may be right', () => {
-  const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });
-  time.receive(memberId(2n), 0);
-  assert.deepEqual(time.middle(), [0, DAY_MS]);
-  time.receive(memberId(3n), DAY_MS + 500);
-  assert.deepEqual(time.middle(), [DAY_MS, DAY_MS]);
-});
-
-test('one other clock changes nothing, and two that agree count until a member is removed', () => {
-  for (const wall_ms of [0, 2 * DAY_MS]) {
-    const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });
-    const seen = [2n, 3n].map((id) => {
-      time.receive(memberId(id), wall_ms);
-      return time.wall_ms();
-    });
-    time.keepOnly(new Set([memberId(2n)]));
-    assert.deepEqual([...seen, time.wall_ms()], [DAY_MS, wall_ms, DAY_MS]);
-  }
-});

@@ -174,7 +174,9 @@ export async function runStore(seed: number, operations: number): Promise<void> 
   while (store.applied.index < operations) {
     if (store.applied.index === log.length && random(15) === 0) await overtakeReads();
     const first = store.applied.index;
-    const last = first + 1 + random(isCold ? 20 : 8);
+    const isFirstBatch: boolean = isCold;
+    isCold = false;
+    const last = first + 1 + random(isFirstBatch ? 20 : 8);
     while (log.length < last) {
       const before = expectedAt(log.length);
       const earlier = log.at(-1 - random(15));
@@ -184,8 +186,7 @@ export async function runStore(seed: number, operations: number): Promise<void> 
       else log.push(logged(log.length + 1, before, operation));
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    const reading = isCold ? null : compareReads(store, expectedAt(first), random);
-    isCold = false;
+    const reading = isFirstBatch ? null : compareReads(store, expectedAt(first), random);
     const [results] = await Promise.all([store.apply(log.slice(first, last).map(({ entry }) => entry)), reading]);
     for (const { index, result } of results) {
       assert.deepEqual(plain(result), plain(log[index - 1]?.decision ?? result), `decision at ${index}`);

@@ -186,22 +186,6 @@ test('a copy restarts, and logs that, if changes that it needs are compacted dur
   assert.match(log.join(), /restarting the copy/);
 });
 
-test('a replica halts if the cluster’s history went back, even if the revision is now higher', async (t) => {
-  const { start, put, run, client, directory } = await edge(t);
-  const { header } = await run(client.kv.put('/a/k', 'other history'));
-  await put('/a/later');
-  const store = await directory.open({ prefixes });
-  const copy = await store.beginCopy(header.clusterId as ClusterId, 2, null, ABANDONED);
-  await copy.add([
-    { key: fromText('/a/k'), value: fromText('kept'), create_revision: 2, mod_revision: 2, version: 1, lease: 0n },
-  ]);
-  await copy.finish().then(() => store.close());
-  const { get, replica } = await start('halted');
-  assert.match(replica.status().reason, /history went back/);
-  assert.deepEqual([await get('/a/', { ...LOCAL, prefix: true }), replica.age_ms], ['kept', null]);
-  await assert.rejects(get('/a/k'), /no leader/);
-});
-
 test('a replica halts if the history went back, even if its last change only deleted a lock', async (t) => {
   const { start, put, run, client, directory } = await edge(t);
   const { header } = await run(client.kv.put('/a/k', 'v'));

@@ -1,13 +1,29 @@
 /** Request ids: at most once always, exactly once within the window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { toAnswer } from '../../actors/requests/writes/proposer.js';
+import { truncatedError } from '../../common/api/errors.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
-import type { Entry, Index, Term } from '../../common/raft-types.js';
+import { type Entry, type Index, memberId, type Term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { compact, Driver, eagerClock, entryOf, plain, put, putRequest, rangeRequest, remove, txn } from './kv-steps.js';
+import type { AppliedEntry } from '../../store/ports.js';
+import {
+  clusterOf,
+  compact,
+  compare,
+  Driver,
+  eagerClock,
+  entryOf,
+  plain,
+  put,
+  putRequest,
+  rangeRequest,
+  remove,
+  txn,
+} from './kv-steps.js';
 
 const id = (number: number, since = 0, client = 1): RequestId => ({
   client: Uint8Array.of(client, 255),
@@ -106,6 +122,29 @@ test('outcomes with data are kept whole, longer ones as truncated', async () => 
   const decision = await driver.run(long);
   assert.ok(decision.type === 'delete' && decision.body.prev_kvs.length === 1);
   assert.deepEqual(await driver.run(long), { type: 'truncated', revision: decision.body.revision, deleted: 1 });
+});
+
+test('[safety] the retry of a write with a long outcome gets its gist or an error, but no guess', async () => {
+  const long = 'x'.repeat(limits.outcome_bytes_max);
+  const read = [{ range: rangeRequest('a') }, put('b')];
+  const cases = [
+    { op: 'kv.delete', operation: remove('a', { prev_kv: true }), gist: { deleted: 1 } },
+    { op: 'kv.txn', operation: txn([], read), gist: { succeeded: true } },
+    { op: 'kv.txn', operation: txn([compare('a', 'version', 'less')], [], read), gist: { succeeded: false } },
+  ] as const;
+  for (const { op, operation, gist } of cases) {
+    const disk = new MemoryEngineFactory();
+    const { driver } = await open(disk);
+    await driver.run(put('a', long), { operation, request: id(1) });
+    const retry = async ({ store }: Driver, index: number) => {
+      const [entry] = await store.apply([entryOf(index, operation, id(1))]);
+      return toAnswer(clusterOf(1n), memberId(1n), op, entry as AppliedEntry, store);
+    };
+    assert.partialDeepStrictEqual(await retry(driver, 3), { ok: true, truncated: true, ...gist });
+    // The gist is only in memory.
+    disk.crash();
+    assert.deepEqual(await retry((await open(disk)).driver, 3), { ok: false, error: truncatedError(3) });
+  }
 });
 
 test('records survive a crash as far as they were written', async () => {

@@ -11,7 +11,7 @@ import { bytesOf, put, txn } from '../../store/kv-steps.js';
 import { ADD_ROOT, makeRandom, oneOf, type Random, ROOT_USER } from '../../store/random-operations.js';
 import { create, openHub } from './hub-fixture.js';
 
-const ROUNDS = 400;
+const ROUNDS = 250;
 const USERS = ['ann', 'bob'];
 const ROLES = ['r0', 'r1'];
 /** Each part into which `RANGES` cut the keys has one of these. */

@@ -1,10 +1,10 @@
-/** Undo with random options, after random changes of keys and leases, against the tables of docs/reference/history.md. */
+/** Undo with random options, after random changes of keys and leases, against docs/reference/history.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { UndoAction, UndoPlanOptions } from '../../../client/history-types.js';
 import { type Client, type KeyValue, planUndo } from '../../../client/index.js';
 import { PAGE_SIZES } from '../../../common/api/pages.js';
-import { toText } from '../../../common/base/bytes.js';
+import { toName } from '../../../common/api/ranges.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
 import { makeRandom, oneOf, type Random } from '../../store/random-operations.js';
 
@@ -45,7 +45,7 @@ class Scene {
 
   async state(): Promise<State> {
     const kvs = await this.pairs();
-    return new Map(kvs.map((kv) => [toText(kv.key), { ...kv, value: toText(kv.value) }]));
+    return new Map(kvs.map((kv) => [toName(kv.key), { ...kv, value: toName(kv.value) }]));
   }
 
   /** Puts a key right after the prefix, which no undo may touch. Resolves with the revision. */
@@ -149,7 +149,7 @@ async function runRound(scene: Scene): Promise<Iterable<UndoAction>> {
   const undone = prefix ? keys.toSorted() : [target];
   for (const key of keys) if (random(4) > 0) await scene.put(key);
   const to = await scene.mark();
-  const oldPairs = (await scene.pairs()).filter(({ key }) => undone.includes(toText(key)));
+  const oldPairs = (await scene.pairs()).filter(({ key }) => undone.includes(toName(key)));
   const past = await scene.state();
   if (random(2) === 0) await scene.endLease();
   for (const key of keys) if (random(4) > 0) await scene.change(key);
@@ -174,7 +174,7 @@ async function runRound(scene: Scene): Promise<Iterable<UndoAction>> {
     if (step !== undefined) planned.set(key, step);
   }
   const plan = await planUndo(client, target, options);
-  const actionsOfPlan = () => plan.steps.map(({ key, action }) => [toText(key), action]);
+  const actionsOfPlan = () => plan.steps.map(({ key, action }) => [toName(key), action]);
   assert.deepEqual(
     actionsOfPlan(),
     [...planned].map(([key, { action }]) => [key, action]),
