@@ -10,6 +10,7 @@ import type { Entry, Index } from '../../common/raft-types.js';
 import type { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import type { Engine } from '../../store/engine/ports.js';
 import { MvccStore } from '../../store/mvcc.js';
+import type { AppliedEntry } from '../../store/ports.js';
 import { numberOfKey, prefixRange, requestsPrefix } from '../../store/rows/keys.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { emptyModel, step } from './kv-model.js';
@@ -174,9 +175,7 @@ export async function runStore(seed: number, operations: number): Promise<void> 
   while (store.applied.index < operations) {
     if (store.applied.index === log.length && random(15) === 0) await overtakeReads();
     const first = store.applied.index;
-    const isFirstBatch: boolean = isCold;
-    isCold = false;
-    const last = first + 1 + random(isFirstBatch ? 20 : 8);
+    const last: number = first + 1 + random(isCold ? 20 : 8);
     while (log.length < last) {
       const before = expectedAt(log.length);
       const earlier = log.at(-1 - random(15));
@@ -186,9 +185,11 @@ export async function runStore(seed: number, operations: number): Promise<void> 
       else log.push(logged(log.length + 1, before, operation));
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    const reading = isFirstBatch ? null : compareReads(store, expectedAt(first), random);
-    const [results] = await Promise.all([store.apply(log.slice(first, last).map(({ entry }) => entry)), reading]);
-    for (const { index, result } of results) {
+    const reading: Promise<unknown> | null = isCold ? null : compareReads(store, expectedAt(first), random);
+    isCold = false;
+    const applying: Promise<readonly AppliedEntry[]> = store.apply(log.slice(first, last).map(({ entry }) => entry));
+    await Promise.all([applying, reading]);
+    for (const { index, result } of await applying) {
       assert.deepEqual(plain(result), plain(log[index - 1]?.decision ?? result), `decision at ${index}`);
     }
 
