@@ -71,7 +71,6 @@ const leftOut = [
   'actors/watch-hub/polls.',
   'actors/watch-hub/similar-watchers.',
   'actors/watch-hub/transfers.',
-  'auth/every-way.',
   'auth/wrong-clocks.',
   'client/arguments/',
   'client/callbacks/',
