@@ -28,26 +28,30 @@ export class Lines {
     const { clock } = this;
     const line = this.#byName.getOrInsertComputed(name, () => new Line());
     const write = line.join();
-    const awaitGroup = (): Promise<void> =>
+    const sendNow: Place['send'] = async (call) => {
+      try {
+        return await call(line.group);
+      } catch (error) {
+        line.failed(write, error as Error);
+        throw error;
+      }
+    };
+    const sendInTurn: Place['send'] = (call) =>
       new Promise((resolve, reject) => {
         const limits = { signal, timeoutMs: deadline_ms === Infinity ? undefined : deadline_ms - clock.now_ms() };
-        const giveUp = (error: Error): void => reject(signal?.aborted ? error : line.rejection);
-        const unhook = onTimeoutOrAbort(clock, 'a write was not sent', limits, giveUp);
+        let hasGivenUp = false;
+        const unhook = onTimeoutOrAbort(clock, 'a write was not sent', limits, (error) => {
+          hasGivenUp = true;
+          reject(signal?.aborted ? error : line.rejection);
+        });
+        // [safety] The call is made at once. After an await, a later write of the group could come first.
         line.wait(write, () => {
           unhook();
-          resolve();
+          if (!hasGivenUp) resolve(sendNow(call));
         });
       });
     return {
-      send: async (call) => {
-        if (!line.admits(write)) await awaitGroup();
-        try {
-          return await call(line.group);
-        } catch (error) {
-          line.failed(write, error as Error);
-          throw error;
-        }
-      },
+      send: (call) => (line.admits(write) ? sendNow(call) : sendInTurn(call)),
       leave: () => {
         line.leave(write);
         if (line.isEmpty) this.#byName.delete(name);
@@ -124,12 +128,14 @@ class Line {
     for (const write of this.#writes) {
       if (write.begin === undefined || this.#sent.size >= this.#group_max) break;
       this.#sent.add(write);
-      write.begin();
-      write.begin = undefined;
     }
     if (this.#sent.size === 0) return;
     this.#group = {};
     this.#group_max = Math.max(this.#group_max, 2 * this.#sent.size);
     this.#isOpen = this.#sent.size === this.#writes.size;
+    for (const write of [...this.#sent]) {
+      write.begin?.();
+      write.begin = undefined;
+    }
   }
 }

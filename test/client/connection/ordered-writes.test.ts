@@ -5,17 +5,17 @@ import { repeat } from '../../../client/connection/send/repeat.js';
 import { Lines } from '../../../client/connection/send/ordered-writes.js';
 import type { ConnectionState } from '../../../client/connection/state.js';
 import { HIDDEN, type HiddenOptions } from '../../../client/hidden.js';
-import { errors, QuorateError } from '../../../common/api/errors.js';
+import { limitError, overloadError } from '../../../common/api/errors.js';
 import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { only } from '../../model/replace.js';
 import { manualClock } from '../manual-clock.js';
 
-const overRate = new QuorateError('ResourceExhausted', `${errors.RequestTooManyRequests.message}; over the rate`);
-
 test("[safety] a recipe's writes are applied in the order of the calls", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= 12; seed++) {
     const [clock, chance] = [manualClock(), createChance(seed)];
     const state = only<ConnectionState>({ clock, lines: new Lines(clock), history: only({ generation: 0 }) });
+    // Under overload, each write pauses for a time of its own.
+    const refusal = seed % 2 === 0 ? overloadError() : limitError(1, 'over the rate');
     const applied: number[] = [];
     const rejectedGroups = new Set<unknown>();
     /** As a member does, it rejects the rest of a group too. */
@@ -25,7 +25,7 @@ test("[safety] a recipe's writes are applied in the order of the calls", async (
       const isRejected = rejectedGroups.has(group);
       if (!isRejected) applied.push(number);
       await new Promise<void>((resolve) => clock.setTimeout(resolve, 10));
-      if (isRejected) throw overRate;
+      if (isRejected) throw refusal;
     };
     const numbers = Array.from({ length: 30 }, (_, number) => number);
     for (const number of numbers) {
