@@ -10,6 +10,7 @@ import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
+import { batchSizes } from './batch-sizes.js';
 import {
   CALLER,
   CANDIDATES_MAX,
@@ -49,8 +50,6 @@ export interface Queue extends Dequeuing {
 /** Nanoseconds since 1970, as etcd's clients name an item too. */
 const ITEM_NAME = /^\d{19}$/;
 
-/** How many of a long queue's oldest items `OldestItemReader` finds with one sorted read. */
-const FRONT_ITEMS = 128;
 /** The next items may be far larger than those seen so far, so a loss multiplies the candidates only by this. */
 const WIDTH_GROWTH = 8;
 
@@ -81,11 +80,11 @@ interface Front {
 
 const OLDEST_FIRST: GetOptions = { sortTarget: 'mod', sortOrder: 'ascend' };
 
-const isLong = ({ kvs, count }: GetResponse): boolean => kvs.length > 0 && count > 2 * FRONT_ITEMS;
+const isLong = ({ kvs, count }: GetResponse): boolean => kvs.length > 0 && count > 2 * batchSizes.front_items;
 
 /**
  * Reads a queue's oldest items. To find them, a member sorts every key of the range, which is slow for a long queue. So
- * such a queue is sorted once for its FRONT_ITEMS oldest items, its *front*. Until those are taken, only their range is
+ * such a queue is sorted once for some of its oldest items, its *front*. Until those are taken, only their range is
  * read.
  */
 class OldestItemReader {
@@ -122,7 +121,7 @@ class OldestItemReader {
   }
 
   async #findFront(scope: Scope): Promise<void> {
-    const items = await this.#items.first(scope, FRONT_ITEMS, { ...OLDEST_FIRST, keysOnly: true });
+    const items = await this.#items.first(scope, batchSizes.front_items, { ...OLDEST_FIRST, keysOnly: true });
     this.#isLong = isLong(items);
     this.#front = frontOf(items);
   }

@@ -1,6 +1,7 @@
 /** Finds the members of a queue among the keys below its name, by a rule of common/api/lock-keys.ts. */
 import type { MemberRule, Membership } from '../../../common/api/lock-keys.js';
 import type { Bytes, GetOptions, GetResponse, KeyValue } from '../../types.js';
+import { batchSizes } from '../batch-sizes.js';
 import { asBytes, textOf } from '../reads.js';
 import type { Scope } from '../../scope/scope.js';
 
@@ -10,9 +11,6 @@ export function judgeBelow<T extends Membership>(prefix: Bytes, rule: (...key: P
   const { length } = asBytes(prefix);
   return (kv: KeyValue): T => rule(textOf(kv.key.subarray(length)), kv);
 }
-
-/** The number of leases that are looked up at once. */
-const LOOKUPS_MAX = 64;
 
 /** Yields the items that are members, in their order. */
 export async function* membersAmong<T>(
@@ -27,8 +25,8 @@ export async function* membersAmong<T>(
     return ttlMs >= 0;
   };
   const possible = items.filter((item) => judge(item) !== false);
-  for (let at = 0; at < possible.length; at += LOOKUPS_MAX) {
-    const batch = possible.slice(at, at + LOOKUPS_MAX);
+  for (let at = 0; at < possible.length; at += batchSizes.lease_lookups) {
+    const batch = possible.slice(at, at + batchSizes.lease_lookups);
     const verdicts = await Promise.all(batch.map(isMember));
     yield* batch.filter((_, index) => verdicts[index]);
   }

@@ -3,6 +3,7 @@ import { countLeading } from '../../../common/base/binary-search.js';
 import { type Decode, isInvalid } from '../../values/codec.js';
 import type { MirrorOptions, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
+import { batchSizes } from '../batch-sizes.js';
 import { type RecordOptions, validOnly } from '../records.js';
 import {
   claimKey,
@@ -16,9 +17,6 @@ import {
 } from './task-records.js';
 
 export type OpenTask = Entry<Task>;
-
-/** Above this many new tasks, as in the first read, the list is sorted once instead of inserting each task. */
-const INSERTIONS_MAX = 64;
 
 /** Tasks that one transaction has created are in the order of their keys. */
 function newestFirst(a: OpenTask, b: OpenTask): number {
@@ -47,7 +45,7 @@ class SortedTasks {
   }
 
   add(tasks: readonly OpenTask[]): void {
-    if (tasks.length > INSERTIONS_MAX) this.#tasks = this.#tasks.concat(tasks).sort(this.order);
+    if (tasks.length > batchSizes.backlog_insertions) this.#tasks = this.#tasks.concat(tasks).sort(this.order);
     else for (const task of tasks) this.#tasks.splice(this.#placeOf(task), 0, task);
   }
 

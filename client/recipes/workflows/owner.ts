@@ -6,14 +6,12 @@ import { concatBytes, NUL } from '../../../common/base/bytes.js';
 import { isForeign } from '../../connection/errors.js';
 import type { Bytes, KeyValue } from '../../types.js';
 import { Alarm } from '../alarm.js';
+import { batchSizes } from '../batch-sizes.js';
 import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { textOf } from '../reads.js';
 import { firstEvent } from '../wait-for-event.js';
 import { queuedIn } from './records.js';
 import { type Ownership, takeTurn } from './turn.js';
-
-/** The keys of one read, and so the most instances that take their turns at a time. */
-const PAGE_KEYS = 64;
 
 /** Rejects when the scope ends. `queue` is the prefix of the partition's keys. */
 export async function own(ownership: Ownership, queue: string): Promise<void> {
@@ -25,7 +23,7 @@ export async function own(ownership: Ownership, queue: string): Promise<void> {
   const waiting = new Set<string>();
   const queuedAt = ({ key }: KeyValue) => queuedIn(chart.name, textOf(key)) ?? [];
   const readPage = (from: Bytes, end: string) =>
-    scope.get(from, { rangeEnd: queue + end, keysOnly: true, limit: PAGE_KEYS });
+    scope.get(from, { rangeEnd: queue + end, keysOnly: true, limit: batchSizes.owner_page_keys });
 
   /** Resolves when the instance has had a turn that began after this call. Never rejects. */
   function giveTurn({ id, due_ms }: { id: string; due_ms?: number }): Promise<void> {
@@ -63,7 +61,7 @@ export async function own(ownership: Ownership, queue: string): Promise<void> {
         if (queued?.due_ms !== undefined) alarm.set(queued.due_ms);
         else if (queued !== undefined) void giveTurn(queued);
         // Letters that come faster than their turns end are left in the store, and read from there.
-        return turns.size > PAGE_KEYS;
+        return turns.size > batchSizes.owner_page_keys;
       });
     }
   }

@@ -9,6 +9,7 @@ import { compare, op } from '../../txn.js';
 import type { Comparison, GetOptions, KeyValue, Op } from '../../types.js';
 import { decodeEntry, isInvalid } from '../../values/codec.js';
 import { parse } from '../../values/json.js';
+import { batchSizes } from '../batch-sizes.js';
 import { kvsOf, textOf } from '../reads.js';
 import { toJson } from '../records.js';
 import { shortened, textOfThrown } from '../tasks/failures.js';
@@ -25,16 +26,18 @@ export interface Ownership {
   readonly report: (error: unknown, id: string) => void;
 }
 
-/** The most events and timers of a turn. Each takes up to two of a transaction's 128 operations. */
-const STEPS_MAX = 50;
-
 const OLDEST_FIRST: GetOptions = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' };
 
 const isTooMuch = (error: unknown): boolean =>
   isTooLarge(error) || isError(error, 'TooManyOps') || isError(error, 'AnswerTooLarge');
 
 /** Resolves with whether the instance needs another turn. `woken_ms` is the time of a timer key that has woken it. */
-export async function takeTurn(owner: Ownership, id: string, woken_ms?: number, steps = STEPS_MAX): Promise<boolean> {
+export async function takeTurn(
+  owner: Ownership,
+  id: string,
+  woken_ms?: number,
+  steps = batchSizes.turn_steps,
+): Promise<boolean> {
   const turn = new Turn(owner, id, woken_ms, steps);
   try {
     return await turn.take();
