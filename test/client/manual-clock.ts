@@ -41,6 +41,9 @@ export function manualClock(): ManualClock {
   };
 }
 
+export const sleep = (clock: Clock, ms: number): Promise<void> =>
+  ms === 0 ? Promise.resolve() : new Promise((resolve) => clock.setTimeout(resolve, ms));
+
 /** All that this turn of the event loop brings, and what it makes happen at once, has happened. */
 export async function turn(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise((resolve) => setImmediate(resolve));

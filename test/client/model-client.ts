@@ -4,9 +4,10 @@
  */
 import type { Connection } from '../../client/connection/connection.js';
 import { Lines } from '../../client/connection/send/ordered-writes.js';
-import { HIDDEN, partsOn } from '../../client/hidden.js';
+import { HIDDEN, hiddenOf, type HiddenOptions, partsOn } from '../../client/hidden.js';
 import { createKvApi } from '../../client/kv.js';
 import type { KeepAlive } from '../../client/lease-types.js';
+import { ClusterClock } from '../../client/scope/cluster-clock.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import { fromText, prefixEnd, toText } from '../../common/base/bytes.js';
@@ -14,6 +15,7 @@ import type { PutRequest, RangeResult, TxnOperation, TxnRequest, TxnResult } fro
 import type { CommandBody } from '../../common/operations/commands.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../common/raft-types.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
 import { emptyModel, type KvModel, step } from '../model/kv-model.js';
 import { manualClock, type ManualClock } from './manual-clock.js';
@@ -22,6 +24,10 @@ import { only } from '../model/replace.js';
 export interface ModelCluster {
   readonly clock: ManualClock;
   readonly client: Client;
+  /** Another client. Each request, response and message of a watch awaits `travel`, so they overtake each other. */
+  readonly slowClient: (travel: () => Promise<void>) => Client;
+  /** Called when a watch is first read; may throw: it is refused. */
+  beforeWatch: (() => void) | undefined;
   /** The keys that are there, as text, in order of creation. */
   readonly keys: () => readonly string[];
   /** The lease that was granted last. */
@@ -31,7 +37,7 @@ export interface ModelCluster {
   /** The same, but the holder has not noticed it yet. */
   readonly expireUnheard: (lease: bigint) => Promise<void>;
   /** Awaited before each request is carried out; may throw. */
-  before: ((request: Request) => void | Promise<void>) | undefined;
+  before: ((request: Request, options?: HiddenOptions) => void | Promise<void>) | undefined;
   /** Called with what each request came to; may throw: the answer is lost. */
   after: ((request: Request) => void) | undefined;
 }
@@ -43,6 +49,7 @@ interface Lease {
 
 export function modelCluster(): ModelCluster {
   const clock = manualClock();
+  const random = createChance(1);
   let model: KvModel = emptyModel;
   let lastLease = 0x1000n;
   const leases = new Map<bigint, Lease>();
@@ -95,7 +102,8 @@ export function modelCluster(): ModelCluster {
     raft_term: term(1),
     raft_index: index(1),
   });
-  const cluster: { before: ModelCluster['before']; after: ModelCluster['after'] } = {
+  const cluster: Pick<ModelCluster, 'before' | 'after' | 'beforeWatch'> = {
+    beforeWatch: undefined,
     before: undefined,
     after: undefined,
   };
@@ -103,7 +111,7 @@ export function modelCluster(): ModelCluster {
     state: only({ clock, lines: new Lines(clock), history: only({ generation: 0, objection: undefined }) }),
     request: async (request, _write, _destination, options, read) => {
       await Promise.resolve();
-      await cluster.before?.(request);
+      await cluster.before?.(request, options);
       if (options?.signal?.aborted === true) throw errorOf('Canceled');
       const result = withLeases(execute(request, run));
       cluster.after?.(request);
@@ -148,6 +156,7 @@ export function modelCluster(): ModelCluster {
       stop: () => void leases.get(id)?.keepers.delete(keeper),
     };
   };
+  const watchParts: WatchParts = { modelNow: () => model, header, watchers, causes, leaseOfPut, hooks: cluster };
   const client: Client = only({
     kv: createKvApi(connection),
     lease: only({
@@ -166,14 +175,23 @@ export function modelCluster(): ModelCluster {
         return Promise.resolve({ header: header(), id, ttlMs: ttl, grantedTtlMs: ttl, keys: [] });
       },
     }),
-    watch: (key, options = {}) =>
-      watcherOn({ modelNow: () => model, header, watchers, causes, leaseOfPut }, key, options),
+    watch: (key, options = {}) => watcherOn(watchParts, key, options),
     close: () => Promise.resolve(),
   });
-  Object.assign(client, { [HIDDEN]: partsOn(clock) });
+  Object.assign(client, { [HIDDEN]: partsOn(clock, random) });
+  const slowClient = (travel: () => Promise<void>): Client => {
+    const request: Connection['request'] = async (...given) => {
+      await travel();
+      return connection.request(...given).finally(travel);
+    };
+    const kv = createKvApi({ ...connection, request });
+    const watch: Client['watch'] = (key, options = {}) => watcherOn({ ...watchParts, travel }, key, options);
+    return Object.assign({ ...client, kv, watch }, { [HIDDEN]: partsOn(clock, random) });
+  };
   return Object.assign(cluster, {
     clock,
     client,
+    slowClient,
     keys: () => {
       const contents = [...(model.contents[model.revision]?.values() ?? [])];
       contents.sort((a, b) => a.create_revision - b.create_revision);
@@ -187,6 +205,18 @@ export function modelCluster(): ModelCluster {
     lastLease: () => lastLease,
     expireUnheard: (id: bigint) => end(id, 'lease expired'),
   });
+}
+
+/** Lets the client ask for the cluster's time, in which the members' clocks disagree by `doubtMs`. */
+export function tellTime(client: Client, doubtMs: number, travel = (): Promise<void> => Promise.resolve()): void {
+  const { clock } = hiddenOf(client);
+  const ask = async () => {
+    await travel();
+    const told = { timeMs: clock.wall_ms(), doubtMs };
+    await travel();
+    return told;
+  };
+  Object.assign(hiddenOf(client), { time: new ClusterClock(clock, ask) });
 }
 
 function execute(request: Request, run: (operation: CommandBody) => Result): Result {
@@ -236,15 +266,21 @@ interface WatchParts {
   readonly watchers: Set<() => void>;
   readonly causes: ReadonlyMap<number, EventCause>;
   readonly leaseOfPut: ReadonlyMap<string, bigint>;
+  readonly hooks: Pick<ModelCluster, 'beforeWatch'>;
+  readonly travel?: () => Promise<void>;
 }
 
 /** A watcher that compares the contents of each revision with those of the one before. */
 function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOptions): Watcher {
   const { modelNow, header, watchers } = parts;
-  const spans = [{ key, prefix: options.prefix }, ...(options.ranges ?? [])].map((range) => {
-    const from = (typeof range.key === 'string' ? fromText(range.key) : range.key).toHex();
-    return { from, end: range.prefix === true ? prefixEnd(Uint8Array.fromHex(from)).toHex() : `${from}00` };
-  });
+  const hexOf = (bytes: string | Uint8Array): string => (typeof bytes === 'string' ? fromText(bytes) : bytes).toHex();
+  const spans = [{ key, prefix: options.prefix, rangeEnd: options.rangeEnd }, ...(options.ranges ?? [])].map(
+    (range) => {
+      const from = hexOf(range.key);
+      if (range.rangeEnd !== undefined) return { from, end: hexOf(range.rangeEnd) };
+      return { from, end: range.prefix === true ? prefixEnd(Uint8Array.fromHex(from)).toHex() : `${from}00` };
+    },
+  );
   const isWatched = (hex: string): boolean => spans.some(({ from, end }) => hex >= from && hex < end);
   let delivered = (options.startRevision ?? modelNow().revision + 1) - 1;
   let ended = false;
@@ -259,6 +295,7 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
   };
   options.signal?.addEventListener('abort', () => void cancel());
   async function* responses(): AsyncGenerator<WatchResponse> {
+    parts.hooks.beforeWatch?.();
     while (!ended && options.signal?.aborted !== true) {
       const model = modelNow();
       if (delivered < model.revision) {
@@ -269,7 +306,9 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
         const events = eventsOf(model, delivered, parts).filter(
           ({ type, kv }) => isWatched(kv.key.toHex()) && options.filters?.includes(`no${type}`) !== true,
         );
-        if (events.length > 0) yield { header: header(), events, initial: false };
+        if (events.length === 0) continue;
+        if (parts.travel !== undefined) await parts.travel();
+        yield { header: { ...header(), revision: delivered }, events, initial: false };
       } else await new Promise<void>((resolve) => (wake = resolve));
     }
   }
