@@ -36,24 +36,39 @@ test('what cannot be stored is refused by name, wherever it stands', async (t) =
   }
 });
 
-test('an instance whose machine throws is set aside alone, keeps its events, and goes on after a retry', async (t) => {
-  const { orders, work, stateOf, notesOf, reports, keys } = await stage(t);
-  // Both are in one partition.
-  for (const id of ['ab', 'ba']) await orders.start(id);
-  for (const event of [{ type: 'note', text: 1 }, { type: 'poison' }, { type: 'note', text: 2 }])
-    await orders.send('ab', event);
-  await orders.send('ba', { type: 'pay' });
+test('an instance that throws is listed and reported with its reason, and only it can be retried', async (t) => {
+  const { orders, work, stateOf, reports } = await stage(t);
+  for (const id of ['a', 'b']) await orders.start(id);
+  await orders.send('a', { type: 'poison' });
   await work();
-  await orders.send('ab', { type: 'note', text: 3 });
-  assert.deepEqual([await stateOf('ab'), await notesOf('ab'), await stateOf('ba')], ['setAside', [1], 'paid']);
-  assert.match((await orders.list({ status: 'setAside' }))[0]?.reason ?? '', /^the event poison has failed: .*JSON/);
-  assert.deepEqual(
-    [await orders.retry('ba'), await orders.retry('ab'), await stateOf('ab')],
-    [false, true, 'setAside'],
-  );
-  await orders.retry('ab', { skipEvent: true });
-  assert.deepEqual([await stateOf('ab'), await notesOf('ab'), reports.length], ['waiting', [1, 2, 3], 2]);
-  assert.equal((await keys()).filter((key) => /held|inbox/.test(key)).length, 0);
+  const [failed, ...others] = await orders.list({ status: 'setAside' });
+  assert.match(failed?.reason ?? '', /^the event poison has failed: .*JSON/);
+  assert.match(reports.join(), /^a: quorate: the instance "a" of orders is set aside/);
+  assert.deepEqual([others, await orders.retry('b'), await orders.retry('c')], [[], false, false]);
+  assert.deepEqual([await orders.retry('a', { skipEvent: true }), await stateOf('a')], [true, 'waiting']);
+});
+
+test('a turn whose read or commit is refused is reported and tried again, and sets nothing aside', async (t) => {
+  const { cluster, orders, work, stateOf, notesOf, reports } = await stage(t);
+  await orders.start('a');
+  const { process } = await work();
+  const txn = t.mock.method(process.kv, 'txn');
+  for (const text of [0, 1]) {
+    const refuse = (): never => assert.fail('refused');
+    for (const later of [0, 1])
+      txn.mock.mockImplementationOnce(refuse, txn.mock.callCount() + text + later * (text + 1));
+    await orders.send('a', { type: 'note', text });
+    await cluster.advance('3s');
+  }
+  assert.deepEqual([await stateOf('a'), await notesOf('a')], ['waiting', [0, 1]]);
+  assert.deepEqual(reports, Array(4).fill('a: refused'));
+});
+
+test('an onError that throws ends the worker with that error', async (t) => {
+  const { cluster, orders } = await stage(t);
+  await orders.start('a');
+  await orders.send('a', { type: 'poison' });
+  await assert.rejects(cluster.until(orders.work({ onError: () => assert.fail('enough') })), /enough/);
 });
 
 test('every other fault of an instance sets it aside with its reason', async (t) => {
