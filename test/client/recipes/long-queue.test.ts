@@ -3,27 +3,45 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createQueue } from '../../../client/index.js';
 import { toText } from '../../../common/base/bytes.js';
-import { testCluster } from '../../../test-kit/testing/index.js';
-import { createChance } from '../../../test-kit/testing/simulated/random.js';
+import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
+import { forSeeds } from '../../support/seeds.js';
+import { modelCluster } from '../model-client.js';
+import { drawSmallBatches } from './small-batches.js';
 
-test('items leave in the order in which they came, while the queue grows and shrinks', async () => {
-  await using cluster = await testCluster({ members: 1 });
-  const client = await cluster.client();
-  const chance = createChance(1);
+async function play(chance: Chance): Promise<void> {
+  const cluster = modelCluster();
+  const { client } = cluster;
   const consumers = [createQueue(client, 'q'), createQueue(client, 'q')];
   const waiting: string[] = [];
   let items = 0;
   const add = async (): Promise<void> => {
     const item = String(items++);
     waiting.push(item);
-    // Clocks differ by as much as a few hundred items take.
-    await client.kv.put(`q/${1_700_000_000_000_000 + items + chance.below(0, 300)}${item.padStart(3, '0')}`, item);
+    // Clocks differ by as much as twenty items take.
+    await client.kv.put(`q/${1_700_000_000_000_000 + items + chance.below(0, 20)}${item.padStart(3, '0')}`, item);
   };
   // Other keys are older than the items, and lie among them.
-  await Promise.all(Array.from({ length: 300 }, (_, at) => client.kv.put(`q/${1_700_000_000_000_000 + at}/note`, '')));
-  await Promise.all(Array.from({ length: 400 }, add));
-  while (waiting.length > 100) {
-    if (chance.happens(0.1)) await add();
-    else assert.equal(toText(await chance.pick(consumers).dequeue()), waiting.shift());
+  const others = chance.pick([0, 3, 40]);
+  for (let at = 0; at < others; at++) await client.kv.put(`q/${1_700_000_000_000_000 + at}/note`, '');
+  for (let step = 0; step < 100 || waiting.length > 0; step++) {
+    const growth = step < 100 && step % 50 < 25 ? 0.9 : 0.2;
+    if (waiting.length === 0 || chance.happens(growth)) {
+      await add();
+      continue;
+    }
+    const takers = Array.from({ length: Math.min(waiting.length, chance.pick([1, 1, 3])) }, () =>
+      chance.pick(consumers),
+    );
+    const taking = Promise.all(takers.map((queue) => queue.dequeue({ timeoutMs: 1_000 })));
+    const [taken] = await Promise.all([taking, cluster.clock.pass(1_000)]);
+    assert.deepEqual(taken.map(toText), waiting.splice(0, takers.length));
   }
-});
+  assert.equal(cluster.keys().length, others);
+}
+
+test('items leave in the order in which they came, while the queue grows and shrinks', (t) =>
+  forSeeds(6, (seed) => {
+    const chance = createChance(seed);
+    drawSmallBatches(t, chance);
+    return play(chance);
+  }));

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clockOf } from '../../../../client/hidden.js';
 import { type Client, createTaskScheduler, op, type Task, type TaskHold, transact } from '../../../../client/index.js';
+import { retryTask } from '../../../../client/recipes/tasks/operations.js';
 import { never, stage } from './stage.js';
 
 const HOUR_MS = 3_600_000;
@@ -75,9 +76,36 @@ test('a task that is canceled, retried or deleted leaves no lease', async (t) =>
   await assert.rejects(tasks.schedule('a', 1, { at: new Date(), delayMs: 1 }), /both at and delayMs/);
 });
 
+test('[safety] the lease of a deleted record stays if it has other keys', async (t) => {
+  const { client, tasks } = await stage(t);
+  await tasks.schedule('a', null);
+  const { id: lease } = await client.lease.grant(HOUR_MS);
+  await client.kv.put('t/task/a', JSON.stringify(await tasks.task('a')), { lease });
+  await client.kv.put('other', 'kept', { lease });
+  assert.deepEqual([await tasks.delete('a'), await client.text.get('other')], [true, 'kept']);
+});
+
+test('a task is not retried if it has failed after the revision which the caller has seen', async (t) => {
+  const { client, tasks } = await stage(t);
+  await tasks.schedule('a', null);
+  await tasks.cancel('a');
+  const { revision } = (await client.kv.get('x')).header;
+  const retry = (seen: number) => retryTask(client, 't', 'a', undefined, seen);
+  assert.deepEqual([await retry(revision - 1), await retry(revision)], [false, true]);
+});
+
+test('a task whose result is no JSON is not run again', async (t) => {
+  const { cluster, tasks, work } = await stage(t);
+  await tasks.schedule('a', null, { retryDelayMs: 0 });
+  work({ run: () => new Map() });
+  await cluster.advance('1s');
+  const { state, attempt } = (await tasks.task('a')) ?? {};
+  assert.deepEqual([state, attempt], ['Failed', 1]);
+});
+
 test("[safety] tasks are scheduled and canceled with a program's own writes, or not at all", async (t) => {
   const { client, tasks, namesIn } = await stage(t);
-  await tasks.schedule('remind', null, { delayMs: HOUR_MS });
+  await tasks.schedule('remind', null, { delayMs: HOUR_MS, removeAfterMs: HOUR_MS });
   const pay = (next: string, on = client) =>
     transact(on, async (stm) => {
       stm.put('order', next);
@@ -87,9 +115,16 @@ test("[safety] tasks are scheduled and canceled with a program's own writes, or 
   const state = async () => [await client.text.get('order'), await namesIn('Scheduled'), await namesIn('Failed')];
   await assert.rejects(pay('remind'), /already exists/);
   await assert.rejects(pay('ship', client.namespace('other/')), /another namespace/);
+  const weak = transact(client, (stm) => tasks.cancel('remind', { stm }), { isolation: 'readCommitted' });
+  await assert.rejects(weak, /needs a stronger one/);
   assert.deepEqual(await state(), [undefined, ['remind'], []]);
   await pay('ship');
   assert.deepEqual(await state(), ['ship', ['ship'], ['remind']]);
+  const { entries } = await client.text.list('t/');
+  assert.deepEqual(
+    entries.map(({ key, lease }) => `${key}${lease === 0n ? '' : ' expires'}`),
+    ['t/claim/ship', 't/task/remind expires', 't/task/ship'],
+  );
 });
 
 test('[safety] isOwner() is true only while the attempt has the task, in any namespace', async (t) => {
