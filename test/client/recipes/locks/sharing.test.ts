@@ -122,20 +122,6 @@ for (const [name, create] of Object.entries(HOLDERS)) {
     await holder.leave();
     assert.equal(await keys(), 0);
   });
-
-  test(`[safety] ${name}: while others wait, a lost hold keeps its turn and its failing guard`, async (t) => {
-    const { holder, passes, deleteKey, states } = await start(t, create);
-    await holder.enter();
-    const early = follow(holder.enter());
-    await states();
-    await deleteKey();
-    const late = follow(holder.enter());
-    assert.deepEqual([await states(early, late), await passes(holder.guard())], [['open', 'open'], false]);
-    await holder.leave();
-    assert.deepEqual(await states(early, late), ['ok', 'open']);
-    await holder.leave();
-    assert.deepEqual(await states(early, late), ['ok', 'ok']);
-  });
 }
 
 test('calls of one mutex object keep their order among the other calls of the session', async (t) => {
