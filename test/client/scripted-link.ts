@@ -36,7 +36,7 @@ export interface Sent {
   /** Answers all of them, and that is that. */
   answerAll(make?: (request: Request) => Answer): void;
   /** Refuses the message as a whole. */
-  refuse(name: ErrorName): void;
+  refuse(name: ErrorName, headers?: Readonly<Record<string, string>>): void;
   /** Answers with bytes that are no answer. */
   garble(): void;
   fail(reason: LinkError['reason']): void;
@@ -264,9 +264,9 @@ function open(
         requests.map((one) => ({ number: one.number, answer: make(one.request) })),
         true,
       ),
-    refuse: (name) => {
+    refuse: (name, more = {}) => {
       const refusal = encodeAnswer({ ok: false, error: errorOf(name) }, 'msgpack');
-      send(refusal.body, refusal.headers);
+      send(refusal.body, new Map([...refusal.headers, ...Object.entries(more)]));
     },
     garble: () => send(Uint8Array.of(0x81, 0xc1), new Map()),
     fail: (reason) => reject(new LinkError(reason, reason)),

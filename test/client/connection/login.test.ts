@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createClient, openConnection } from '../../../client/client.js';
+import { awaitsPassword } from '../../../client/connection/errors.js';
 import { rangeRequest } from '../../../client/convert/requests.js';
 import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { principalOf } from '../../../common/api/principal.js';
@@ -57,6 +58,30 @@ test('[safety] a token never reaches a cluster that has replaced its own', async
   link.onSent = onSent;
   follow(client.kv.put('a', '1'));
   assert.notEqual(tokenOf(await next()), tokenNumber(1));
+});
+
+test('a rejected password counts as outdated from a restore until the next login, and at no other time', async () => {
+  const { client, link, next, pass } = await loggedIn('ok', 'AuthFailed', 'AuthFailed', 'ok', 'AuthFailed');
+  const isOutdated = async (): Promise<boolean> => {
+    const { onSent } = link;
+    link.onSent = (sent) =>
+      sent.requests.some(({ request }) => request.op === 'kv.put')
+        ? sent.answerAll(() => noAnswer('InvalidAuthToken'))
+        : onSent?.(sent);
+    const [error] = await Promise.all([errorOfCall(client.kv.put('a', '1')), pass()]);
+    link.onSent = onSent;
+    assert.equal(error.message, errors.AuthFailed.message);
+    return awaitsPassword(error);
+  };
+  assert.equal(await isOutdated(), false);
+  const { onSent } = link;
+  link.onSent = (sent) => sent.refuse('ClusterIDMismatch');
+  await Promise.all([errorOfCall(client.kv.put('a', '1')), pass(3_500)]);
+  link.onSent = onSent;
+  assert.equal(await isOutdated(), true);
+  follow(client.kv.put('a', '1'));
+  (await next()).answerAll();
+  assert.equal(await isOutdated(), false);
 });
 
 for (const reply of ['AuthNotEnabled', 'noResponders'] as const) {

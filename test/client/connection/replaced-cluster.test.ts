@@ -5,7 +5,7 @@ import type { ClusterId } from '../../../common/raft-types.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { headerNames } from '../../../transport/wire/codec.js';
-import { benchOf, errorOfCall } from '../client-of.js';
+import { benchOf, errorOfCall, follow } from '../client-of.js';
 import { turn } from '../manual-clock.js';
 import { okAnswer, type Sent } from '../scripted-link.js';
 import { putAt } from '../watch/model-member.js';
@@ -71,6 +71,38 @@ test('[safety] when the cluster is replaced, leases and even unread watches end 
   await again.cancel();
   await client.close();
 });
+
+/** The client has seen revision 5. A cluster that was not restored says 0. */
+for (const [successorAt, objection] of [
+  [0, /a new cluster has taken this name/],
+  [4, /at revision 4 has taken this name, but revision 5 was seen/],
+  [5, undefined],
+  [6, undefined],
+] as const) {
+  test(`[safety] a successor at revision ${successorAt} is ${objection ? 'refused' : 'followed'}`, async () => {
+    const { client, link, clock } = await benchOf();
+    link.onSent = (message) => {
+      if (clusterOf(message) !== String(0xc0ffee)) actAsNext(message);
+      else message.refuse('ClusterIDMismatch', { [headerNames.successorAt]: String(successorAt) });
+    };
+    const put = async () => {
+      const outcome = follow(client.kv.put('k', '', { timeoutMs: 60_000 }));
+      await clock.pass(3_500);
+      return outcome;
+    };
+    const kept = follow(client.lease.keepAlive(7n, { ttlMs: 60_000 }).lost);
+    assert.deepEqual([(await put()).error?.message, kept.value?.message], [MISMATCH, MISMATCH]);
+    const next = await put();
+    if (objection === undefined) assert.equal(next.state, 'ok');
+    else {
+      assert.match(String(next.error?.cause), objection);
+      assert.ok(link.sent.every((message) => clusterOf(message) === String(0xc0ffee)));
+      link.onSent = (message) => message.answerAll();
+      assert.equal((await put()).state, 'ok', 'it goes on when its own cluster is back');
+    }
+    await client.close();
+  });
+}
 
 test('a cluster that is only without a leader for a while is kept', async () => {
   const { client, link, clock } = await benchOf();

@@ -1,14 +1,16 @@
 /** A client whose cluster comes back with the same history or with another. Real stores answer its requests. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { type ConnectOptions, openView } from '../../../client/index.js';
+import { type ConnectOptions, openConfig, openView } from '../../../client/index.js';
 import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import { toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
+import type { ClusterId } from '../../../common/raft-types.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
 import { LinkError } from '../../../transport/ports/link.js';
+import { headerNames } from '../../../transport/wire/codec.js';
 import { beginTimeline, bytesOf, compact, Driver, put, remove, type Step } from '../../store/kv-steps.js';
 import { benchOf } from '../client-of.js';
 import { noAnswer, okAnswer, type Sent } from '../scripted-link.js';
@@ -29,25 +31,40 @@ async function storeAfter(steps: readonly Step[]): Promise<MvccStore> {
   return kv;
 }
 
-async function answerFrom(kv: MvccStore, request: Request): Promise<Answer> {
-  const answer = okAnswer(request);
+interface Cluster {
+  kv: MvccStore;
+  asked: string[];
+  refusal: ErrorName | null;
+  /** Set once a restored cluster has taken over. */
+  successor?: ClusterId;
+  /** The end of its log. By default, that grows with each response. */
+  index?: number;
+}
+
+async function answerFrom({ kv, successor, index }: Cluster, request: Request): Promise<Answer> {
+  const answer = okAnswer(request, successor);
   if (!answer.ok || (request.op !== 'kv.range' && request.op !== 'kv.timeline')) return answer;
   const body =
     request.op === 'kv.range' ? await kv.range(request.body) : { ...kv.judge(request.body), time_ms: 0, doubt_ms: 0 };
-  const header = { ...answer.header, revision: body.revision, timeline: kv.timelineOf(body.revision) };
+  const raft_index = index ?? answer.header.raft_index;
+  const header = { ...answer.header, raft_index, revision: body.revision, timeline: kv.timelineOf(body.revision) };
   return { ok: true, header, result: { op: request.op, body } as Result };
 }
 
 async function clusterAfter(t: TestContext, steps: readonly Step[], options: ConnectOptions = {}) {
   const { client, link, clock } = await benchOf({ ...options, unprimed: true });
   t.after(() => client.close());
-  const cluster = { kv: await storeAfter(steps), asked: [] as string[], refusal: null as ErrorName | null };
+  const cluster: Cluster = { kv: await storeAfter(steps), asked: [], refusal: null };
   const answerAll = async (message: Sent): Promise<void> => {
+    const named = message.headers.get(headerNames.clusterId);
+    if (cluster.successor !== undefined && named !== undefined && named !== String(cluster.successor)) {
+      return message.refuse('ClusterIDMismatch', { [headerNames.successorAt]: String(cluster.kv.status.revision) });
+    }
     const answers = [];
     for (const { number, request } of message.requests) {
       if (request.op.startsWith('kv.')) cluster.asked.push(request.op);
       const refusal = request.op === 'kv.timeline' ? cluster.refusal : null;
-      answers.push({ number, answer: refusal === null ? await answerFrom(cluster.kv, request) : noAnswer(refusal) });
+      answers.push({ number, answer: refusal === null ? await answerFrom(cluster, request) : noAnswer(refusal) });
     }
     message.answer(answers, true);
   };
@@ -220,6 +237,41 @@ test('[safety] a view does not follow a history that went back, and goes on when
   cluster.kv = await storeAfter(ELECTED);
   await clock.pass(3_000);
   assert.deepEqual(Object.fromEntries(view), { 'f/a': 'new', 'f/b': 'later' });
+});
+
+for (const [how, restored, value] of [
+  ['an older revision', [put('f/a', '1'), put('z')], 1],
+  ['the same revision', [put('z'), put('f/a', '3')], 3],
+] as const) {
+  test(`a view and a configuration follow a restored cluster whose value has ${how}`, async (t) => {
+    const { client, clock, cluster, accept } = await clusterAfter(t, [
+      beginTimeline(1),
+      put('f/a', '1'),
+      put('f/a', '2'),
+    ]);
+    const configs: number[] = [];
+    const viewed: unknown[] = [];
+    const opening = openView(client, 'f/', { as: 'json' });
+    await openConfig(client, 'f/a', Number, { onChange: (next) => configs.push(next) });
+    await accept();
+    const view = await opening;
+    view.onChange(() => viewed.push(view.get('f/a')));
+    cluster.kv = await storeAfter([beginTimeline(2), ...restored]);
+    cluster.successor = 99n as ClusterId;
+    await Promise.all([assert.rejects(client.kv.get('z'), { message: MISMATCH }), clock.pass(6_000)]);
+    assert.deepEqual([configs, viewed], [[value], [value]]);
+  });
+}
+
+test('[safety] a log that has lost only entries without a revision ends the watchers, and calls go on', async (t) => {
+  const { client, clock, cluster, watch } = await clusterAfter(t, SEEN);
+  await client.text.get('f/a');
+  const seen = await watch();
+  cluster.kv = await storeAfter(ELECTED);
+  cluster.index = 1;
+  await Promise.all([client.text.get('f/a'), clock.pass(1_000)]);
+  assert.deepEqual(seen, [MISMATCH]);
+  assert.equal(await client.text.get('f/b'), 'later');
 });
 
 test('[safety] no call gets a result from a history that went back, not even the first', async (t) => {
