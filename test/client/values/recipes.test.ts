@@ -9,7 +9,7 @@ const STRAY = ['', '10.0.0.2:80', 'null', '[]', '{}', Buffer.from('\uFEFF{}', 'u
 const edited = (record: object): string => `\uFEFF${JSON.stringify(record, null, 2).replaceAll('\n', '\r\n')}\r\n`;
 
 async function stage() {
-  const cluster = await testCluster({ members: 1 });
+  const cluster = await testCluster({ members: 1, seed: 1 });
   const invalid: string[] = [];
   const options: quorate.RecordOptions = { onInvalid: ({ key }) => invalid.push(key) };
   return { cluster, client: await cluster.client(), invalid, options };

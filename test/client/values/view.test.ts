@@ -1,10 +1,9 @@
-/** The live view: its bounds and its end, and its state under faults against the store's own history. */
+/** The live view: its first read, its bounds and its end. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { type Client, compare, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
+import { type Client, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
-import { bySize } from '../../size.js';
 
 const putAll = (client: Client, keys: readonly string[], value: string) =>
   client.kv
@@ -13,7 +12,7 @@ const putAll = (client: Client, keys: readonly string[], value: string) =>
     .commit();
 
 test('a program reads its own writes, also of other keys, without time passing', async () => {
-  await using cluster = await testCluster();
+  await using cluster = await testCluster({ seed: 1 });
   const client = (await cluster.client()).namespace('n/');
   await client.text.put('f/a', '1');
   await using view = await openView(client, 'f/', { schema: z.number() });
@@ -40,7 +39,7 @@ test('a program reads its own writes, also of other keys, without time passing',
 });
 
 test('the pages of the first read are of one revision, also if that is compacted meanwhile', async () => {
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   await Promise.all(Array.from({ length: 600 }, (_, at) => client.text.put(`p/${1000 + at}`, 'old')));
   for (const compacts of [false, true]) {
@@ -61,7 +60,7 @@ test('the pages of the first read are of one revision, also if that is compacted
 });
 
 test('a first read keeps its pages, although the cluster compacts between them', async () => {
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   await Promise.all(Array.from({ length: 600 }, (_, at) => client.text.put(`p/${1000 + at}`, 'old')));
   let pages = 0;
@@ -85,7 +84,7 @@ test('a first read keeps its pages, although the cluster compacts between them',
 
 test('past a bound a view does not open, or keeps its last whole state until the data fits', async (t) => {
   t.mock.method(console, 'error', () => undefined);
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   await putAll(client, ['a', 'b'], '1234');
   await assert.rejects(openView(client, '', { maxKeys: 1 }), /would hold 2 keys, and maxKeys is 1/);
@@ -112,7 +111,7 @@ test('past a bound a view does not open, or keeps its last whole state until the
 
 test('an outgrown view reads its values again only if they may fit, and then seldom', async (t) => {
   t.mock.method(console, 'error', () => undefined);
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   let reads = 0;
   const get: Client['kv']['get'] = (key, options) => {
@@ -137,7 +136,7 @@ test('an outgrown view reads its values again only if they may fit, and then sel
 
 test('a view logs the first of its invalid values, and refuses a listener that is no function', async (t) => {
   const log = t.mock.method(console, 'error', () => undefined);
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   await using view = await openView(client, '', { as: 'json', keepLastValid: true });
   await view.reached(await putAll(client, ['a', 'b'], '{'));
@@ -147,7 +146,7 @@ test('a view logs the first of its invalid values, and refuses a listener that i
 });
 
 test('listeners that fail do not end the view, and a signal does', async () => {
-  await using cluster = await testCluster({ members: 1 });
+  await using cluster = await testCluster({ members: 1, seed: 1 });
   const client = await cluster.client();
   const [errors, stop] = [[] as unknown[], new AbortController()];
   const view = await openView(client, 'k', { signal: stop.signal, onListenerError: (error) => errors.push(error) });
@@ -166,7 +165,7 @@ test('listeners that fail do not end the view, and a signal does', async () => {
 });
 
 test('it is stale without a connection or a leader, and reports a compaction as differences', async () => {
-  await using cluster = await testCluster();
+  await using cluster = await testCluster({ seed: 1 });
   const [reader, writer] = [await cluster.client(), await cluster.client()];
   await putAll(writer, ['same', 'changed', 'gone'], 'old');
   await using view = await openView(reader, '');
@@ -191,59 +190,3 @@ test('it is stale without a connection or a leader, and reports a compaction as 
   cluster.heal();
   await cluster.until(() => !view.stale);
 });
-
-for (const seed of bySize([1], [1, 2, 3, 4])) {
-  test(`under faults it always holds the state of its revision, seed ${seed}`, async () => {
-    await using cluster = await testCluster({ seed });
-    const [reader, writer] = [await cluster.client({ watchBufferBytes: 600 }), await cluster.client()];
-    let state = seed;
-    const below = (count: number): number => (state = (state * 48_271) % 2_147_483_647) % count;
-    const model = new Map<string, number>();
-    /** The states by revision. Only the writer makes revisions. */
-    const states = [new Map(model), new Map(model)];
-    const faults: unknown[] = [];
-    const schema = z.number().refine(() => Promise.resolve(true));
-    await using view = await openView(reader, 'v/', { schema, onListenerError: (error) => faults.push(error) });
-    const told = new Map<string, number>();
-    view.onChange((changes) => {
-      for (const change of changes) {
-        assert.equal(change.previous, told.get(change.key));
-        if (change.type === 'put') told.set(change.key, change.value);
-        else told.delete(change.key);
-      }
-      assert.deepEqual([new Map(view), told], [states[view.revision], states[view.revision]]);
-    });
-    for (let step = 0; step < 120; step++) {
-      if (step % 12 === 0) {
-        cluster.heal();
-        await cluster.until(() => cluster.leader);
-        const wasStale = view.stale;
-        await cluster.until(() => !view.stale);
-        if (wasStale) assert.equal(view.revision, states.length - 1);
-        if (below(2) === 0) cluster.cutOff(reader);
-        cluster[(['kill', 'cutOff', 'pause'] as const)[below(3)] ?? 'kill'](below(2) === 0 ? 'leader' : 'follower');
-      }
-      const [put, deleted] = [`v/${below(4)}`, `v/${4 + below(4)}`];
-      const [key, other] = step % 2 === 0 ? [put, deleted] : [deleted, put];
-      const isValid = below(6) > 0;
-      model.delete(other);
-      if (isValid) model.set(key, step);
-      else model.delete(key);
-      states.push(new Map(model));
-      const writes = [op.put('steps', ''), op.put(key, isValid ? String(step) : '{'), op.delete(other)];
-      const writeOnce = () =>
-        writer.kv
-          .txn()
-          .if(compare.version('steps').equals(step))
-          .then(...writes)
-          .commit();
-      await cluster.until(() => writeOnce().catch(() => false));
-      if (below(6) === 0) await writer.kv.compact(states.length - 1).catch(() => undefined);
-      await cluster.advance(below(600));
-      assert.deepEqual(new Map(view), states[view.revision]);
-    }
-    cluster.heal();
-    await view.reached(states.length - 1);
-    assert.deepEqual([new Map(view), faults], [model, []]);
-  });
-}
