@@ -10,7 +10,7 @@ import { callOptionsOf } from '../arguments/option-names.js';
 import { optionsOf, refuseOptions } from '../arguments/options.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
-import { batchSizes } from './batch-sizes.js';
+import { batchSizes } from '../scope/batch-sizes.js';
 import {
   CALLER,
   CANDIDATES_MAX,

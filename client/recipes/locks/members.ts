@@ -1,7 +1,7 @@
 /** Finds the members of a queue among the keys below its name, by a rule of common/api/lock-keys.ts. */
 import type { MemberRule, Membership } from '../../../common/api/lock-keys.js';
 import type { Bytes, GetOptions, GetResponse, KeyValue } from '../../types.js';
-import { batchSizes } from '../batch-sizes.js';
+import { batchSizes } from '../../scope/batch-sizes.js';
 import { asBytes, textOf } from '../reads.js';
 import type { Scope } from '../../scope/scope.js';
 

@@ -3,7 +3,7 @@ import { countLeading } from '../../../common/base/binary-search.js';
 import { type Decode, isInvalid } from '../../values/codec.js';
 import type { MirrorOptions, Step } from '../../values/mirror.js';
 import type { Entry } from '../../values/types.js';
-import { batchSizes } from '../batch-sizes.js';
+import { batchSizes } from '../../scope/batch-sizes.js';
 import { type RecordOptions, validOnly } from '../records.js';
 import {
   claimKey,

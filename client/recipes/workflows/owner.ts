@@ -6,7 +6,7 @@ import { concatBytes, NUL } from '../../../common/base/bytes.js';
 import { isForeign } from '../../connection/errors.js';
 import type { Bytes, KeyValue } from '../../types.js';
 import { Alarm } from '../alarm.js';
-import { batchSizes } from '../batch-sizes.js';
+import { batchSizes } from '../../scope/batch-sizes.js';
 import { REPEAT_PAUSE_MS } from '../locks/guard.js';
 import { textOf } from '../reads.js';
 import { firstEvent } from '../wait-for-event.js';

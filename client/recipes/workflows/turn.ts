@@ -9,7 +9,7 @@ import { compare, op } from '../../txn.js';
 import type { Comparison, GetOptions, KeyValue, Op } from '../../types.js';
 import { decodeEntry, isInvalid } from '../../values/codec.js';
 import { parse } from '../../values/json.js';
-import { batchSizes } from '../batch-sizes.js';
+import { batchSizes } from '../../scope/batch-sizes.js';
 import { kvsOf, textOf } from '../reads.js';
 import { toJson } from '../records.js';
 import { shortened, textOfThrown } from '../tasks/failures.js';

@@ -1,6 +1,6 @@
 /** Small batches let a few keys take the paths that thousands take in production. */
 import type { TestContext } from 'node:test';
-import { batchSizes } from '../../../client/recipes/batch-sizes.js';
+import { batchSizes } from '../../../client/scope/batch-sizes.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 
 const REAL = { ...batchSizes };
