@@ -142,6 +142,10 @@ test('a view logs the first of its invalid values, and refuses a listener that i
   await view.reached(await putAll(client, ['a', 'b'], '{'));
   await view.reached(await putAll(client, ['c'], '{'));
   assert.equal(log.mock.callCount(), 1);
+  for (const value of ['1', '{']) await view.reached(await client.kv.put('a', value));
+  assert.deepEqual([view.get('a'), view.invalid.has('a')], [1, true], 'it keeps the last valid value');
+  await view.reached(await client.kv.delete('a'));
+  assert.equal(view.has('a'), false);
   assert.throws(() => view.onChange(undefined as never), /the listener of a view is undefined; it must be a function/);
 });
 
