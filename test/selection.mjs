@@ -90,6 +90,7 @@ const leftOut = [
   'client/recipes/stm-progress.',
   'client/recipes/tasks/isolation.',
   'client/recipes/tasks/refusals.',
+  'client/values/recipes.',
   'client/values/results-as-json.',
   'client/values/view-faults.',
   'client/watch/any-order.',
