@@ -34,6 +34,8 @@ interface Row {
   readonly call: (caller: Caller) => Promise<unknown>;
   /** The client's NATS login lacks these subjects. */
   readonly lacks?: RegExp;
+  /** The bound for a call that has no timeout. */
+  readonly within_ms?: number;
 }
 
 const rowOf = (request: Request): Row => ({
@@ -54,7 +56,7 @@ const ROWS: readonly Row[] = [
   rowOf({ op: 'snapshot.begin', body: { serializable: true } }),
   rowOf({ op: 'watch.history', body: { ranges, start_revision: 1, prev_kv: false, limit: 1 } }),
   { endpoint: 'batch.read', call: ({ client }) => client.kv.get('key', { serializable: true }), lacks: /\.list$/ },
-  { endpoint: 'watch.create', call: ({ client }) => client.watch('key').created, lacks: /\.list$/ },
+  { endpoint: 'watch.create', call: ({ client }) => client.watch('key').created, lacks: /\.list$/, within_ms: 8_000 },
 ];
 
 /** The operations that get no quick further draw, and why. */
@@ -118,7 +120,7 @@ for (const row of ROWS) {
       await s.done(row.call(caller));
       const took_ms = s.cluster.world.now_ms() - began_ms;
       assert.ok(draws > UNLUCKY_DRAWS);
-      assert.ok(took_ms < DEFAULT_TIMEOUT_MS, `${took_ms} ms`);
+      assert.ok(took_ms < (row.within_ms ?? DEFAULT_TIMEOUT_MS), `${took_ms} ms`);
     });
   }
 }
