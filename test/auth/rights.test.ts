@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { signerOf } from '../../server/auth/secrets.js';
 import { type Principal, userBy } from '../../common/api/principal.js';
-import type { TxnRequest } from '../../common/api/store-types.js';
+import type { TxnOperation, TxnRequest } from '../../common/api/store-types.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { NATS_ROLE, PERMISSION_TYPES, type Permission } from '../../common/auth/accounts.js';
 import * as change from '../../common/auth/changes.js';
@@ -12,9 +12,11 @@ import { deny, mayRoleRead, type Rights } from '../../common/auth/rights.js';
 import { isOwnToken, readToken, writeToken } from '../../common/auth/tokens.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { takesOverLease } from '../../machines/permission-checks.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { LeaseTable } from '../../store/tables/lease-table.js';
-import { makeRandom } from '../store/random-operations.js';
+import { put, txn as txnCommand, txnRequest } from '../store/kv-steps.js';
+import { makeRandom, oneOf } from '../store/random-operations.js';
 
 function stateWith(roles: readonly (readonly Permission[])[]) {
   const auth = new AuthTable();
@@ -154,6 +156,36 @@ test('[safety] B-21: a request needs every right that any of its parts could use
         mayTransact(request.txn, rights) && mayReadAll(request, rights) && mayWriteLeases(request, rights);
       assert.equal(isAllowed, lacking === 'nothing', `round ${round}, lacking ${lacking}`);
     }
+  }
+});
+
+test("[safety] a command takes over another user's lease if any of its puts does, wherever that stands", () => {
+  const below = makeRandom(4);
+  const writes = (key: string): Permission => ({ ...single(Buffer.from(key)), type: 'write' });
+  const state = stateWith([[writes('own')], [writes('shared')]]);
+  change.addUser(state.auth, { name: 'other', hash: '', no_password: true });
+  change.grantRole(state.auth, { name: 'other', role: 'r1' });
+  const LEASES = { none: 0n, own: 1n, empty: 2n, used: 3n, orphaned: 4n, roots: 5n };
+  for (const [at, grantor] of ['u', 'other', 'other', 'deleted', 'root'].entries()) {
+    const id = BigInt(at + 1);
+    state.leases.set(id, { id, ttl_ms: 1_000, remaining_ms: 0 });
+    state.auth.notes.setGrantor(id, grantor);
+  }
+  state.leases.move('shared', LEASES.used);
+  for (let round = 0; round < 500; round++) {
+    let expected = false;
+    const anyPut = () => {
+      const key = oneOf(below, ['own', 'shared']);
+      const lease = oneOf(below, Object.values(LEASES));
+      expected ||= key === 'own' && lease === LEASES.empty;
+      return put(key, '', { lease });
+    };
+    const branch = (depth: number): TxnOperation[] => Array.from({ length: below(4) }, () => operation(depth));
+    const operation = (depth: number): TxnOperation =>
+      depth < 2 && below(4) === 0 ? { txn: txnRequest([], branch(depth + 1), branch(depth + 1)) } : anyPut();
+    const command = below(4) === 0 ? anyPut() : txnCommand([], branch(0), branch(0));
+    assert.equal(takesOverLease(state, u, command), expected, `round ${round}`);
+    assert.equal(takesOverLease(state, userBy('certificate', 'root'), command), false, `round ${round}`);
   }
 });
 
