@@ -9,8 +9,9 @@ import type { DiskFile } from '../../../store/engine/ports.js';
 import { TERMINATORS } from '../../../store/log/log-tail.js';
 import { DamagedError, DirectoryError } from '../../../store/errors.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
-import { entries, entry, hardState, held, mark, openLog, small } from './log-support.js';
+import { entries, entry, hardState, held, mark, members, openLog, small } from './log-support.js';
 import { memoryDisk, type MemoryDisk } from '../engine/memory-disk.js';
 
 /** Opens what is left, writes on, and opens once more: what was cut must never come back. */
@@ -137,6 +138,24 @@ describe('a log knows that it may have lost its end', () => {
       // Without its first batch, the log is in no cluster, which identity.json contradicts.
       if (state === undefined || log.last === 0) continue;
       assert.deepEqual(state.hardState, { ...hardState(3), mayLackEntries: true }, `zeros from byte ${from}`);
+    }
+  });
+
+  test('[safety] after any write, and it keeps a vote that came later than its term', async () => {
+    const chance = createChance(1);
+    const whole = memoryDisk();
+    let { log } = await openLog(whole, large);
+    let now = hardState(1);
+    await log.write({ hardState: now, entries: [entry(1, 1)] });
+    for (let step = 0; step < 60; step++) {
+      if (chance.happens(0.15)) ({ log } = await openLog(whole, large));
+      if (chance.happens(0.4)) now = { ...hardState(now.currentTerm + 1), votedFor: null };
+      if (now.votedFor === null && chance.happens(0.5)) now = { ...now, votedFor: chance.pick(members).id };
+      const added = chance.happens(0.3) ? [entry(log.last + 1, now.currentTerm)] : [];
+      await log.write({ hardState: now, entries: added });
+      const disk = whole.copy();
+      bytesOf(disk).fill(0, framesOf(disk).at(-1)?.at);
+      assert.deepEqual(await hardStateOn(disk), { ...now, mayLackEntries: true }, `step ${step}`);
     }
   });
 
