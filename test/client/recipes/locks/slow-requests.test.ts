@@ -1,12 +1,13 @@
 /**
  * Callers share holder objects, and each of their requests, responses and events takes its own time. Meanwhile they
  * give up, an operator edits or deletes the keys of those inside, and other keys come that look like contenders.
- * A limit may refuse their watchers.
+ * A limit may refuse their watchers. Outsiders observe an election, and ask for its leader.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as quorate from '../../../../client/index.js';
-import { limitError } from '../../../../common/api/errors.js';
+import { isError, limitError } from '../../../../common/api/errors.js';
+import { toText } from '../../../../common/base/bytes.js';
 import { type Chance, createChance } from '../../../../test-kit/testing/simulated/random.js';
 import { forSeeds } from '../../../support/seeds.js';
 import { follow } from '../../client-of.js';
@@ -45,7 +46,7 @@ class Run {
     private readonly places: number,
   ) {}
 
-  async play(create: (session: quorate.Session, name: string) => AnyHolder): Promise<void> {
+  async play(create: (session: quorate.Session, name: string) => AnyHolder, isElection: boolean): Promise<void> {
     const { chance } = this;
     const { clock, keys, slowClient } = this.#cluster;
     const refusedShare = chance.pick([0, 0.5, 1]);
@@ -57,7 +58,9 @@ class Run {
       this.#objects.push({ holder: create(session, 'job'), waiting: new Set(), inside: undefined, lastToken: 0 });
     }
     const callers = this.#objects.flatMap((shared) => numbers(chance.below(2, 4)).map(() => this.#call(shared)));
-    const outcome = follow(Promise.all(callers));
+    const outcome = follow(
+      isElection ? this.#observeDuring(Promise.all(callers)) : Promise.all(callers).then(() => undefined),
+    );
     await clock.pass(600_000);
     assert.ifError(outcome.error);
     assert.equal(outcome.state, 'ok', 'every caller gets its turn');
@@ -66,6 +69,46 @@ class Run {
 
   #pause(): Promise<void> {
     return sleep(this.#cluster.clock, this.chance.pick(PAUSE_MS));
+  }
+
+  /** Outsiders are told only of candidates that have led, and an observer always gets to the last of them. */
+  async #observeDuring(campaigns: Promise<unknown>): Promise<void> {
+    const { client, clock, slowClient } = this.#cluster;
+    const outsider = slowClient(() => sleep(clock, this.chance.pick(TRAVEL_MS)));
+    let isOver = false;
+    const ask = async (): Promise<void> => {
+      while (!isOver) {
+        const leader = await quorate.leaderOf(outsider, 'job').catch((error: unknown) => {
+          assert.ok(isError(error, 'ElectionNoLeader'), String(error));
+        });
+        if (leader !== undefined) await this.#checkLeader(leader);
+        await this.#pause();
+      }
+    };
+    const observe = async (): Promise<void> => {
+      let last = 0;
+      for await (const leader of quorate.observeLeader(outsider, 'job')) {
+        assert.ok(leader.modRevision !== last, 'an observer is told of each value once');
+        last = leader.modRevision;
+        await this.#checkLeader(leader);
+        if (toText(leader.value) === 'last') return;
+      }
+    };
+    const election = quorate.createElection(await quorate.openSession(client), 'job');
+    const finish = async (): Promise<void> => {
+      await campaigns.finally(() => (isOver = true));
+      await election.campaign('last');
+    };
+    await Promise.all([finish(), observe(), ask(), ask(), ask()]);
+    await election.resign();
+  }
+
+  async #checkLeader({ key, createRevision }: quorate.KeyValue): Promise<void> {
+    const { kvs } = await this.#cluster.client.kv.get('job/', { prefix: true });
+    const isData = (each: Uint8Array): boolean => this.#data.includes(toText(each) ?? '');
+    assert.ok(!isData(key), 'the leader is a candidate');
+    const older = kvs.filter((kv) => kv.createRevision < createRevision && !isData(kv.key));
+    assert.deepEqual(older, [], 'no candidate is ahead of the leader');
   }
 
   /** An edited key has no lease, so only a look at the lease in its name tells it from the data behind it. */
@@ -135,10 +178,13 @@ class Run {
 const PLACES: Readonly<Record<string, number>> = { 'createRwMutex read': Infinity, 'createSemaphore of 2': 2 };
 
 for (const [row, [name, create]] of Object.entries(HOLDERS).entries()) {
-  test(`[safety] ${name}: callers take turns, whichever request is slow`, (t) =>
-    forSeeds(6, (seed) => {
+  test(`[safety] ${name}: callers take turns, whichever request is slow`, (t) => {
+    // The model's watchers never say that they are connected, so an observer logs a lapse.
+    t.mock.method(console, 'error', () => undefined);
+    return forSeeds(6, (seed) => {
       const chance = createChance(100 * row + seed);
       drawSmallBatches(t, chance);
-      return new Run(chance, PLACES[name] ?? 1).play(create);
-    }));
+      return new Run(chance, PLACES[name] ?? 1).play(create, name === 'createElection');
+    });
+  });
 }

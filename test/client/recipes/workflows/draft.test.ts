@@ -82,6 +82,37 @@ test('in a new version, an invocation that has ended does not begin again, and a
   );
 });
 
+/** Each way to give three ids an actor, or to leave them out. */
+const INVOKE_LISTS = ['a', 'b', 'c'].reduce<{ id: string; src: string; onDone: object }[][]>(
+  (lists, id) =>
+    lists.flatMap((list) => [list, ...['charge', 'mail'].map((src) => [...list, { id, src, onDone: {} }])]),
+  [[]],
+);
+
+test('[safety] whichever invocations a new version has, each gets its own result, and running work is reused', () => {
+  for (const old of INVOKE_LISTS) {
+    for (const next of INVOKE_LISTS) {
+      const what = JSON.stringify({ old, next });
+      const before = started({ invoke: old });
+      const draft = fitted(before, { invoke: next });
+      for (const actor of ['charge', 'mail']) {
+        const count = (list: readonly { src: string }[]): number => list.filter(({ src }) => src === actor).length;
+        assert.equal(count(draft.begun), Math.max(0, count(next) - count(old)), what);
+      }
+      const works = [...before.begun, ...draft.begun];
+      assert.equal(draft.instance.invocations.length, next.length, what);
+      for (const { id, src } of next) {
+        const task = draft.instance.invocations.find((each) => each.id === id)?.task;
+        const work = works.find((each) => each.task === task && each.src === src) ?? assert.fail(what);
+        const oldAt = old.findIndex((each) => each.id === id && each.src === src);
+        if (oldAt >= 0) assert.equal(work, before.begun[oldAt], what);
+        draft.receive({ work, output: id }, FIT_MS);
+        assert.equal(draft.steps.at(-1)?.event.type, `xstate.done.actor.${id}`, what);
+      }
+    }
+  }
+});
+
 test('[safety] a result counts once, also while its state stays active', () => {
   const draft = started({ invoke: { src: 'charge', onDone: {} } });
   const work = draft.begun[0] ?? assert.fail();

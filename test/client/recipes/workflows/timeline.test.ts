@@ -9,6 +9,7 @@ import { chartOf } from '../../../../client/recipes/workflows/chart.js';
 import { readInstance } from '../../../../client/recipes/workflows/operations.js';
 import { own } from '../../../../client/recipes/workflows/owner.js';
 import { keysOf, queueOf, statusOf } from '../../../../client/recipes/workflows/records.js';
+import { batchSizes } from '../../../../client/scope/batch-sizes.js';
 import { Scope } from '../../../../client/scope/scope.js';
 import { type Chance, createChance } from '../../../../test-kit/testing/simulated/random.js';
 import { forSeeds } from '../../../support/seeds.js';
@@ -54,6 +55,7 @@ class Run {
   #owner: AbortController | undefined;
   /** Until the owner stops. */
   #travelsLeft = Infinity;
+  #drawTravel = (): number => this.chance.pick(TRAVEL_MS);
   #isCalm = false;
   #events = 0;
 
@@ -116,6 +118,20 @@ class Run {
     this.#owner?.abort();
   }
 
+  /** Letters come for all instances at once, and one sets a timer. All else overtakes the owner's travel `slow`. */
+  async playBurst(slow: number, isOwnerNew: boolean): Promise<void> {
+    const { clock } = this.#cluster;
+    for (const id of IDS.slice(0, 3)) await this.#start(id);
+    if (!isOwnerNew) await this.#settle(false);
+    let travels = 0;
+    this.#drawTravel = () => (travels++ === slow ? LAG_MS : 0);
+    if (isOwnerNew) this.#toggleOwner();
+    await Promise.all(this.#lives.map((life, at) => this.#send(life, at === 0 ? 'remind' : 'note', 300)));
+    await clock.pass(400);
+    await this.#settle(false);
+    this.#owner?.abort();
+  }
+
   async #start(id: string): Promise<Life> {
     await this.#flow.start(id, undefined);
     const life = { id, started_ms: this.#now_ms + this.#doubt_ms, events: [] };
@@ -136,7 +152,7 @@ class Run {
     const travel = (): Promise<void> => {
       if (this.#isCalm) return Promise.resolve();
       if (this.#travelsLeft-- === 0) owner.abort();
-      return sleep(this.#cluster.clock, this.chance.pick(TRAVEL_MS));
+      return sleep(this.#cluster.clock, this.#drawTravel());
     };
     const client = this.#cluster.slowClient(travel);
     tellTime(client, this.#doubt_ms, travel);
@@ -256,4 +272,13 @@ test('[safety] an owner catches up in order, wherever the end of a turn falls am
     const chance = createChance(seed);
     drawSmallBatches(t, chance);
     return new Run(chance, QUIET).playOutage();
+  }));
+
+test('[safety] an owner misses no letter and no timer of a burst, whichever one of its requests is slow', (t) =>
+  forSeeds(32, async (seed) => {
+    const chance = createChance(seed);
+    drawSmallBatches(t, chance);
+    // So the owner stops watching, and reads the inbox again.
+    batchSizes.owner_page_keys = 1;
+    for (const isOwnerNew of [false, true]) await new Run(chance, QUIET).playBurst(seed - 1, isOwnerNew);
   }));
