@@ -30,6 +30,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   // Synced, because the caller of a physical compaction is promised that the data is gone.
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
   state.index.lingering = lingering;
+  state.index.sweeping = undefined;
   state.finished_compaction = revision;
 }
 
@@ -114,6 +115,7 @@ async function sweepSome(
   lingering: KeyIndex['lingering'],
 ): Promise<string | undefined> {
   const { found, next } = findCompactable(state.index, from, lingering);
+  state.index.sweeping = { lingering, end: next ?? PAST_LAST_KEY };
   if (found.length === 0) return next;
   for (const rows of rowsOf(found)) {
     if (state.closed) break;

@@ -54,6 +54,12 @@ interface Slice {
   readonly since: number;
 }
 
+/** `history` is the key's before the change. */
+function countChange(lingering: KeyIndex['lingering'], key: string, history: KeyHistory | undefined): void {
+  if (history === undefined) lingering.created_bytes += newKeyBytes(key.length);
+  if (lingering.bytes > 0 && isDeletedAt(history, lingering.revision)) lingering.bytes -= newKeyBytes(key.length);
+}
+
 export class KeyIndex {
   /** The revision of the last change that was added. */
   revision = 0;
@@ -62,6 +68,8 @@ export class KeyIndex {
    * them. `created_bytes` is the memory of the keys that were created after that revision.
    */
   lingering = { revision: 0, bytes: 0, created_bytes: 0 };
+  /** What a running sweep has counted of the keys before `end`. It does not see their later changes. */
+  sweeping: { readonly lingering: KeyIndex['lingering']; readonly end: string } | undefined;
   #root: IndexNode;
 
   constructor(root: IndexNode) {
@@ -105,9 +113,9 @@ export class KeyIndex {
     this.revision = main;
     this.update(key, (history) => {
       if (!isNewer(history, main, sub)) return history;
-      const { lingering } = this;
-      if (history === undefined) lingering.created_bytes += newKeyBytes(key.length);
-      if (lingering.bytes > 0 && isDeletedAt(history, lingering.revision)) lingering.bytes -= newKeyBytes(key.length);
+      const { lingering, sweeping } = this;
+      countChange(lingering, key, history);
+      if (sweeping !== undefined && key < sweeping.end) countChange(sweeping.lingering, key, history);
       return append(history, { main, sub, tombstone, create, version });
     });
   }
