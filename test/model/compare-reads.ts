@@ -14,15 +14,15 @@ export interface Expected {
   readonly events: readonly StoreEvent[];
 }
 
-const span = (key: string, end: string): KeyRange => ({ key: bytesOf(key), range_end: bytesOf(end) });
+const span = (key: string, end: string): KeyRange => ({ key: Buffer.from(key, 'latin1'), range_end: bytesOf(end) });
 const RANGES = [
   [span('\0', '\0')],
   [span('c', 'd')],
   [span('c', '')],
-  [span('a', 'b'), span('ca', '\0')],
+  [span('a', 'b'), span('c\xfe', '\0')],
   // A scan for these takes the first changes of a transaction, and skips its others.
   [span('a', 'c')],
-  [span('a', ''), span('cb', '')],
+  [span('a', ''), span('c\xff', '')],
 ];
 const HISTORY_REVISIONS = 12;
 const isInAny = (key: Uint8Array, ranges: readonly KeyRange[]): boolean => ranges.some((each) => isInRange(key, each));

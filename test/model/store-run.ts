@@ -18,7 +18,7 @@ import { memoryStore } from '../support/memory-store.js';
 import { compareAllHistories, compareLoneReads, compareReads, type Expected } from './compare-reads.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
 import { ALL, clusterOf, compact, eagerClock, entryOf, plain, put, remove, txn } from '../store/kv-steps.js';
-import { ADD_ROOT, anyCommand, makeRandom, ROOT_USER } from '../store/random-operations.js';
+import { ADD_ROOT, anyCommand, keys, makeRandom, ROOT_USER } from '../store/random-operations.js';
 import { contentOf, PagedEngines } from './store-content.js';
 
 export const DIRECTORY = 'store/0';
@@ -124,14 +124,14 @@ async function flushUntilCrash(store: MvccStore, disk: MemoryEngineFactory, writ
 /** The fetches that begin in the next turns take so long that a flush and a sweep could finish before them. */
 async function delayFetches(engine: Engine): Promise<void> {
   const getMany = engine.getMany.bind(engine);
-  engine.getMany = (keys) => passTurns(SLOW_FETCH_TURNS).then(() => getMany(keys));
+  engine.getMany = (wanted) => passTurns(SLOW_FETCH_TURNS).then(() => getMany(wanted));
   await passTurns(3);
   engine.getMany = getMany;
 }
 
 /** These leave no record that earlier reads need. The compacted revision itself loses the put of `c`. */
 const overtaking = (revision: number): readonly CommandBody[] => [
-  txn([], [...['a', 'b', 'c', 'ca', 'cb', 'd'].map((key) => put(key, 'newer')), remove('c')]),
+  txn([], [...keys.slice(0, -2).map((key) => put(key, 'newer')), remove('c')]),
   compact(revision + 1),
 ];
 

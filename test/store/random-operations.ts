@@ -27,7 +27,10 @@ export function makeRandom(seed: number): (below: number) => number {
 
 export type Random = ReturnType<typeof makeRandom>;
 export const oneOf = <T>(random: Random, list: readonly T[]): T => list[random(list.length)] as T;
-const keys = ['a', 'b', 'c', 'ca', 'cb', 'd', 'e\0', 'f\xff'].map((key) => Uint8Array.from(Buffer.from(key, 'latin1')));
+/** Three are not UTF-8, and two of those decode to the same text. */
+export const keys = ['a', 'b', 'c', 'c\xfe', 'c\xff', 'd', 'e\0', 'f\xff'].map((key) =>
+  Uint8Array.from(Buffer.from(key, 'latin1')),
+);
 const keyOf = (random: Random): Uint8Array => oneOf(random, keys);
 const endOf = (random: Random): Uint8Array => oneOf(random, [new Uint8Array(0), new Uint8Array(0), ALL, keyOf(random)]);
 const chance = (random: Random, of: number): boolean => random(of) === 0;

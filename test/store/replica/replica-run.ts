@@ -44,7 +44,7 @@ function heldByReplica({ revision, pairs, rows }: Content) {
 
 async function compare(random: Random, member: KvStore, replica: ReplicaStore): Promise<void> {
   const { revision, compact_revision } = replica.kv.status;
-  for (const range of [HELD, { key: bytesOf('ca'), range_end: bytesOf('') }]) {
+  for (const range of [HELD, { key: Buffer.from('c\xfe', 'latin1'), range_end: bytesOf('') }]) {
     const past = compact_revision + random(revision - compact_revision + 1);
     const request = { ...randomRange(random, revision), ...range, revision: random(2) * past };
     const expected = await member.range(request);
