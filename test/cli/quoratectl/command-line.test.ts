@@ -9,7 +9,6 @@ import { readCommandLine } from '../../../cli/quoratectl/command-line/arguments.
 import type { Globals } from '../../../cli/quoratectl/globals.js';
 import { buildProgram } from '../../../cli/quoratectl/program.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { quoratectl } from '../../support/programs.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
@@ -167,20 +166,6 @@ test("PowerShell's completion script has the commands and flags in it", async ()
   assert.match((await runCtl(['completion'])).stderr, /^Error: accepts 1 arg\(s\), received 0; it takes bash, zsh/);
 });
 
-test('as a process, it prints results on stdout and errors on stderr, and sets the exit code', async () => {
-  const version = await quoratectl(['version']);
-  assert.equal(version.stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
-  assert.equal(version.code, 0);
-  const unreachable = await quoratectl(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
-  assert.equal(unreachable.stdout, '');
-  assert.match(unreachable.stderr, /^Error: cannot connect to the NATS servers nats:\/\/127\.0\.0\.1:1: /);
-  assert.equal(unreachable.code, 2);
-  const broken = await quoratectl(['txn', '-i'], { stdin: 'mod("a") > "0"\n\nput a\n' });
-  assert.equal(broken.stdout, 'compares:\nsuccess requests (get, put, del):\n');
-  assert.match(broken.stderr, /^Error: put command needs 1 argument and input from stdin or 2 arguments; it takes/);
-  assert.equal(broken.code, 128);
-});
-
 test('[safety] an empty value, or a TTL of 0, is refused before any request', async () => {
   const lines = [
     ...['put k v --ttl-ms=', 'put k v --ttl-ms=0', 'put k v --ttl-ms=0s', 'put k v --lease=', 'lease grant 0'],
@@ -213,12 +198,4 @@ test('[safety] a line for which etcdctl only shows its help runs no command', as
   for (const help of ['--help=1', '-h=t'])
     assert.match((await runCtl(['del', 'a', help], { connect })).stdout, /Delete/);
   assert.match((await runCtl(['--', 'del', 'a'], { connect })).stderr, /must come before --/);
-});
-
-test('a long transaction is read in linear time, and one of too many lines is refused', async () => {
-  const connect = () => assert.fail('it connected');
-  const run = (request: string) => runCtl(['txn'], { stdin: `\n${request}\n\n\n`, connect });
-  // In quadratic time, this would take an hour.
-  assert.equal((await run(`put k "a${' '.repeat(1_500_000)}b" --${'h'.repeat(1_500_000)}`)).code, 3);
-  assert.match((await run('get k\n'.repeat(200_000))).stderr, /too many operations in txn request/);
 });

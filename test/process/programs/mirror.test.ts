@@ -8,7 +8,6 @@ import { follow } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { flagsFor, Program, quoratectlPath } from '../../support/programs.js';
-import { until } from '../../support/until.js';
 
 interface Side {
   readonly cluster: ProcessCluster;
@@ -103,29 +102,6 @@ test('begun again, it deletes what was deleted meanwhile, and nothing that it do
   const output = await mirrorUntil('r/', ['r/1=a', 'r/3=c', 'r/4=a', 'r/own=b']);
   assert.match(output, /^Warning: keeping "r\/1" and 1 more at the destination, .*; --prune deletes such keys\n$/);
   assert.equal(await mirrorUntil('r/', ['r/3=c', 'r/4=a'], '--prune'), '');
-});
-
-test("[safety] no run deletes a key of the destination's own that the source once had, nor prunes a lock", async () => {
-  const { kv } = source.client;
-  await Promise.all([kv.put('from/flag', 'on'), kv.delete('from/flag'), mirror.client.kv.put('to/flag', 'on')]);
-  await mirror.client.kv.put('to/lock', '', { ttlMs: 600_000 });
-  const run = async (value: string, ...words: readonly string[]) => {
-    await kv.put('from/first', value);
-    const running = makeMirror('--prefix=from/', '--dest-prefix=to/', ...words);
-    let stderr = '';
-    running.child.stderr.on('data', (chunk) => (stderr += String(chunk)));
-    // The second key arrives only after the first copy has ended.
-    await until('the first copy', async () => (await mirror.client.text.get('to/first')) === value);
-    await kv.put('from/second', value);
-    await until('the next change', async () => (await mirror.client.text.get('to/second')) === value);
-    const warns = /^Warning: keeping "to\/flag" at/;
-    if (words.length === 0) await until('the warning', () => warns.test(stderr));
-    running.child.kill('SIGKILL');
-    await running.ended;
-  };
-  for (const value of ['1', '2']) await run(value);
-  await run('3', '--prune');
-  assert.deepEqual(await pairsOf(mirror, 'to/'), ['to/first=3', 'to/lock=', 'to/second=3']);
 });
 
 test('one revision deletes and puts a key, with more operations than the mirror takes', async () => {

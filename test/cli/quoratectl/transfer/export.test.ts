@@ -29,17 +29,27 @@ test('an export has a line for each key, and leaves out the keys with a lease', 
   assert.match((await ctl('export out.json')).stderr, /No key starts with "out.json"/);
 });
 
-test('a key with a lease keeps the time that it has left', async (t) => {
+test('each key with a lease keeps the time that it has left, in every page and batch', async (t) => {
   const [from, to] = [await withStore(t), await withStore(t)];
-  await from.kv.put('code', '4711', { ttlMs: 600_000 });
+  const HOUR_MS = 3_600_000;
+  // The third page has more leases than are looked up at once, and the import takes two batches.
+  const hours = new Map(numbered('k/', 160).map((key, at) => [key, at % 20 === 0 ? 0 : at]));
+  await Promise.all([...hours].map(([key, left]) => from.kv.put(key, '', left === 0 ? {} : { ttlMs: left * HOUR_MS })));
   await to.ctl('import - --include-leased', (await from.ctl('export --include-leased')).stdout);
-  const { kvs } = await to.kv.get('code');
-  const { grantedTtlMs } = await to.lease.timeToLive(kvs[0]?.lease ?? 0n);
-  assert.ok(grantedTtlMs > 300_000 && grantedTtlMs <= 600_000, `the TTL is ${grantedTtlMs} ms`);
+  for (const [key, left] of hours) {
+    const { lease } = (await to.kv.get(key)).kvs[0] ?? assert.fail(key);
+    const ttl_ms = lease === 0n ? 0 : (await to.lease.timeToLive(lease)).grantedTtlMs;
+    assert.equal(Math.round(ttl_ms / HOUR_MS), left, key);
+  }
+});
+
+test('with --overwrite, an equal value gets the new TTL', async (t) => {
+  const [from, to] = [await withStore(t), await withStore(t)];
+  await to.kv.put('code', '4711', { ttlMs: 600_000 });
   await from.kv.put('code', '4711', { ttlMs: 6_000_000 });
   await to.ctl('import - --include-leased --overwrite', (await from.ctl('export --include-leased')).stdout);
   const renewed = await to.lease.timeToLive((await to.kv.get('code')).kvs[0]?.lease ?? 0n);
-  assert.ok(renewed.grantedTtlMs > 600_000, 'with --overwrite, an equal value gets the new TTL');
+  assert.ok(renewed.grantedTtlMs > 600_000);
 });
 
 test('every byte survives an export and an import, also above the size that stays in memory', async (t) => {
