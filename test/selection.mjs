@@ -92,7 +92,6 @@ const leftOut = [
   'client/recipes/entries.',
   'client/recipes/locks/exclusively.',
   'client/recipes/locks/listing.',
-  'client/recipes/locks/stopping.',
   'client/recipes/partitions/entries.',
   'client/recipes/partitions/unruly.',
   'client/recipes/stm-progress.',

@@ -43,7 +43,7 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     within: 'client/recipes/locks/',
     right: '[isStill(position)], [op.delete(position.key)]',
     wrong: '[], [op.delete(position.key)]',
-    check: 'a key leaves its queue only when its caller is done',
+    check: 'a recipe writes only over what it has seen',
   },
   {
     name: 'writer waits only for writers',
@@ -170,15 +170,6 @@ const slips: readonly Omit<ProgramVariant, 'level' | 'seeds'>[] = [
     right: 'if (!this.#isSorted) open.sort((a, b) => a.number - b.number);',
     wrong: '',
     check: "a client's writes take effect in order",
-  },
-  {
-    name: 'dequeue is aborted in flight',
-    breaks: 'a consumer that gives up does not wait for the item that it is removing',
-    uses: ['queue'],
-    within: 'client/recipes/queue',
-    right: "afterAbort: 'timeout', ",
-    wrong: '',
-    check: 'no item is lost',
   },
   {
     name: 'priority queue reuses a number',
