@@ -80,9 +80,15 @@ export function objectOf<T extends object>(what: string, given: T): T {
 
 /** UTF-8 would turn every lone surrogate into U+FFFD, and so make one text of different ones. */
 export function stringOf(what: string, given: unknown): string {
-  if (typeof given !== 'string') throw badRequest(`client: ${what} is ${describe(given)}; it must be a string`);
-  if (given.isWellFormed()) return given;
+  const text = anyStringOf(what, given);
+  if (text.isWellFormed()) return text;
   throw badRequest(`client: ${what} has a lone surrogate, which UTF-8 cannot encode; it must be valid Unicode`);
+}
+
+/** For a text inside JSON, which escapes a lone surrogate. */
+export function anyStringOf(what: string, given: unknown): string {
+  if (typeof given === 'string') return given;
+  throw badRequest(`client: ${what} is ${describe(given)}; it must be a string`);
 }
 
 /** A part of a key. Other values would become `undefined` or `[object Object]`, which unrelated callers would share. */

@@ -3,7 +3,7 @@ import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { shownNumber } from '../arguments/numbers.js';
 import { SIGNAL_OPTION, callOptionsOf } from '../arguments/option-names.js';
 import { checkOptions, optionsOf } from '../arguments/options.js';
-import { checkClient, describe } from '../arguments/kinds.js';
+import { anyStringOf, checkClient } from '../arguments/kinds.js';
 import type { CallOptions, Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
@@ -39,7 +39,7 @@ export async function startWork(client: Client, key: string, options: PresenceOp
           `client: the progress is ${shownNumber(percent)}; it must be a whole number from ${last} to 100`,
         );
       }
-      const record = toJson({ percent, note: noteOf(note ?? '') });
+      const record = toJson({ percent, note: anyStringOf('the note', note ?? '') });
       last = percent;
       if (percent < 100) return presence.update(record, call);
       const scope = Scope.ofCall(client, call).with({ line: key });
@@ -51,12 +51,6 @@ export async function startWork(client: Client, key: string, options: PresenceOp
     },
     abandon: () => presence.leave(),
   };
-}
-
-/** Any string will do, because JSON escapes a lone surrogate. */
-function noteOf(given: unknown): string {
-  if (typeof given === 'string') return given;
-  throw badRequest(`client: the note is ${describe(given)}; it must be a string`);
 }
 
 /** Yields the progress until 100 %. Intermediate values may be skipped. Throws if the work ends unfinished. */
