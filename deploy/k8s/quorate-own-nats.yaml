@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 83d1df2b5d20.
+# Rendered by `npm run manifests` from sources with the digest 5ab6ee1f83d2.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

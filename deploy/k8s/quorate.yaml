@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest e224adce173a.
+# Rendered by `npm run manifests` from sources with the digest 692474526f44.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
