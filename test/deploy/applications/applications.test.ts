@@ -106,8 +106,8 @@ describe("with an application's file", () => {
     '12': /a: leading/,
     '14': /a waits until /,
   };
-  // 11 needs no cluster, and 13 needs JetStream.
-  const isTried = (name: string): boolean => /^(?!11|13)\d\d-.*\.js$/.test(name);
+  // 11 needs no cluster, 13 needs JetStream, and 15 follows below.
+  const isTried = (name: string): boolean => /^(?!11|13|15)\d\d-.*\.js$/.test(name);
   for (const file of readdirSync(join(root, 'dist/examples')).filter(isTried)) {
     test(`the example ${file} runs`, { skip: leftToNightly }, async (t) => {
       const runsForEver = /election|schedule|xstate|cron/.test(file);
@@ -116,6 +116,16 @@ describe("with an application's file", () => {
       await (runsForEver ? running.stop() : running.end());
     });
   }
+
+  test('the example 15-orders.js takes an order to its end', { skip: leftToNightly }, async (t) => {
+    const orders = (...words: string[]) =>
+      start(t, process.execPath, join(root, 'dist/examples/15-orders.js'), ...words);
+    const worker = orders('work');
+    await orders('place', '17').end();
+    await orders('pay', '17').end();
+    await worker.prints(/17 is paid/);
+    await worker.stop();
+  });
 
   test("a program's own NATS connection serves the client, and receives the event feed", async (t) => {
     await ctl('role add quorate:events');
