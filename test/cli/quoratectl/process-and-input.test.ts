@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { version as ownVersion } from '../../../server/system/version.js';
+import { freePorts } from '../../process/support/ports.js';
 import { quoratectl } from '../../support/programs.js';
 import { runCtl } from './fake-cluster.js';
 
@@ -9,9 +10,10 @@ test('as a process, it prints results on stdout and errors on stderr, and sets t
   const version = await quoratectl(['version']);
   assert.equal(version.stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
   assert.equal(version.code, 0);
-  const unreachable = await quoratectl(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
+  const [port] = await freePorts(1);
+  const unreachable = await quoratectl(['get', 'a', `--servers=nats://127.0.0.1:${port}`, '--dial-timeout=500ms']);
   assert.equal(unreachable.stdout, '');
-  assert.match(unreachable.stderr, /^Error: cannot connect to the NATS servers nats:\/\/127\.0\.0\.1:1: /);
+  assert.match(unreachable.stderr, /^Error: cannot connect to the NATS servers nats:\/\/127\.0\.0\.1:\d+: /);
   assert.equal(unreachable.code, 2);
   const broken = await quoratectl(['txn', '-i'], { stdin: 'mod("a") > "0"\n\nput a\n' });
   assert.equal(broken.stdout, 'compares:\nsuccess requests (get, put, del):\n');
