@@ -64,9 +64,11 @@ test('both tokens of a login end after the ttl although they are used, and with 
 test('an expired token finishes a download, and begins none', () => {
   const { time, logIn, tokens } = member(`${RS256},ttl=1h`);
   const principal = principalOf(logIn().jwt);
+  const unused = principalOf(logIn().token);
   assert.deepEqual(tokens.identify(principal, 'snapshot.begin'), user);
   time.now_ms += 3_600_000;
-  assert.deepEqual(tokens.identify(principal, 'snapshot.read'), user);
+  for (const op of ['snapshot.read', 'snapshot.end'] as const) assert.deepEqual(tokens.identify(principal, op), user);
+  assert.equal(tokens.identify(unused, 'snapshot.read'), unused);
   assert.equal(tokens.identify(principal, 'snapshot.begin'), principal);
 });
 
@@ -75,7 +77,8 @@ test('a public key verifies tokens from elsewhere, and signs none', () => {
   assert.throws(logIn, /verify-only/);
   const signed = (claims: object) => member(RS256).sign?.({ username: 'owner', revision: 7, ...claims });
   assert.ok(accepts(signed({})));
-  for (const claims of [{ exp: 1 }, { nbf: 2 ** 40 }, { username: 1 }, { revision: '7' }, { quorate: '' }])
+  const misnamed = [{ username: '\ud800' }, { username: 'root', quorate: member(RS256).logIn().token }];
+  for (const claims of [{ exp: 1 }, { nbf: 2 ** 40 }, { username: 1 }, { revision: '7' }, { quorate: '' }, ...misnamed])
     assert.ok(!accepts(signed(claims)), JSON.stringify(claims));
   const auth = new AuthTable();
   enableAuth(auth);

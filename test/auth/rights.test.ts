@@ -11,10 +11,13 @@ import { mayReadAll, mayTransact, mayWriteLeases, single } from '../../common/au
 import { deny, mayRoleRead, type Rights } from '../../common/auth/rights.js';
 import { isOwnToken, readToken, writeToken } from '../../common/auth/tokens.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
+import { type CommandBody, commandOf } from '../../common/operations/commands.js';
+import type { Operation } from '../../common/operations/registry.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { takesOverLease } from '../../machines/permission-checks.js';
+import { denial, takesOverLease } from '../../machines/permission-checks.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { LeaseTable } from '../../store/tables/lease-table.js';
+import { readRequest } from '../../transport/wire/requests.js';
 import { put, txn as txnCommand, txnRequest } from '../store/kv-steps.js';
 import { makeRandom, oneOf } from '../store/random-operations.js';
 
@@ -172,6 +175,11 @@ test("[safety] a command takes over another user's lease if any of its puts does
     state.auth.notes.setGrantor(id, grantor);
   }
   state.leases.move('shared', LEASES.used);
+  // The lease's only key forbids the put, but may be gone when the put is applied.
+  state.auth.notes.setGrantor(9n, 'other');
+  state.leases.set(9n, { id: 9n, ttl_ms: 1_000, remaining_ms: 0 });
+  state.leases.move('foreign', 9n);
+  assert.ok(takesOverLease(state, u, put('own', '', { lease: 9n })));
   for (let round = 0; round < 500; round++) {
     let expected = false;
     const anyPut = () => {
@@ -254,5 +262,53 @@ test('[safety] a token holds only unchanged, with its key, and in its cluster', 
     const changed = token.slice(0, at) + (token[at] === '1' ? '2' : '1') + token.slice(at + 1);
     assert.equal(readToken(changed, signer(1, 1n)), null);
     assert.equal(readToken(token.slice(0, at), signer(1, 1n)), null);
+  }
+});
+
+test('[safety] each request outside the log needs exactly its own rights', () => {
+  const queue = { key: Buffer.from('q/'), range_end: Buffer.from('q0') };
+  const [key, leased] = [single(Buffer.from('k')), single(Buffer.from('leased'))];
+  const rights = {
+    readKey: { type: 'read', ...key },
+    writeKey: { type: 'write', ...key },
+    readQueue: { type: 'read', ...queue },
+    writeQueue: { type: 'write', ...queue },
+    readLease: { type: 'read', ...leased },
+    writeLease: { type: 'write', ...leased },
+  } as const;
+  const [contender, holder] = [
+    { name: 'q', lease: 7 },
+    { name: 'q', holder: 'h' },
+  ];
+  const cases: [Operation, object, (keyof typeof rights)[]][] = [
+    ['kv.range', { key: 'k' }, ['readKey']],
+    ['kv.history', { key: 'k' }, ['readKey']],
+    ['kv.register', { key: 'k', ttl: 5, renew: true }, ['readKey', 'writeKey']],
+    ['watch.history', { key: 'k' }, ['readKey']],
+    ['watch.follow', { key: 'k', cursor: '' }, ['readKey']],
+    ['lease.keepalive', { id: 7 }, ['writeLease']],
+    ['lease.timetolive', { id: 7 }, []],
+    ['lease.timetolive', { id: 7, keys: true }, ['readLease']],
+    ['lease.list', {}, ['readLease']],
+    ['lock.lock', contender, ['readQueue', 'writeLease']],
+    ['lock.hold', { ...holder, ttl: 5 }, ['readQueue', 'writeQueue']],
+    ['lock.leave', holder, ['writeQueue']],
+    ['election.campaign', contender, ['readQueue', 'writeLease']],
+    ['election.hold', { ...holder, ttl: 5 }, ['readQueue', 'writeQueue']],
+    ['election.leave', holder, ['writeQueue']],
+    ['election.leader', { name: 'q' }, ['readQueue']],
+    ['election.observe', { name: 'q' }, ['readQueue']],
+  ];
+  for (const lacking of Object.keys(rights)) {
+    const state = stateWith(Object.entries(rights).map(([name, right]) => (name === lacking ? [] : [right])));
+    state.leases.set(7n, { id: 7n, ttl_ms: 1_000, remaining_ms: 0 });
+    state.leases.move('leased', 7n);
+    const revoke: CommandBody = { type: 'lease.revoke', id: 7n, expired: false };
+    assert.equal(deny(state, u, commandOf(revoke.type).needs, revoke) !== null, lacking === 'writeLease');
+    for (const [op, body, needed] of cases) {
+      const request = readRequest(op, body as never);
+      const isDenied = denial(state, u, request) !== null;
+      assert.equal(isDenied, (needed as string[]).includes(lacking), `${op} without ${lacking}`);
+    }
   }
 });

@@ -68,3 +68,22 @@ function runSeed(seed: number): void {
 
 test('a token holds until it is signed to, or for its TTL after a use, and no longer', () =>
   withLimits({ tokens_remembered_max: REMEMBERED }, () => forSeeds(10, runSeed)));
+
+test('[safety] no token that was used or vouched for outlives its cluster, or a jump of the time', () => {
+  let now_ms = 1_700_000_000_000;
+  const auth = { isInUse: false };
+  const kv = only<KvStore>({ auth: auth as KvStore['auth'] });
+  const tokens = new Tokens({ secrets: instantSecrets, kv, clock: { wall_ms: () => now_ms } }, TTL_MS);
+  const user = userBy('certificate', 'certified');
+  const holds = (token: string | null): boolean => tokens.identify(principalOf(token ?? '')).type === 'user';
+  tokens.join(1n as ClusterId);
+  assert.equal(tokens.vouchFor(user), null);
+  auth.isInUse = true;
+  const old = tokens.vouchFor(user);
+  assert.ok(holds(old));
+  tokens.join(2n as ClusterId);
+  const current = tokens.vouchFor(user);
+  assert.deepEqual([old, current].map(holds), [false, true]);
+  now_ms -= TTL_MS;
+  assert.notEqual(tokens.vouchFor(user), current);
+});

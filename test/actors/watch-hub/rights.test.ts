@@ -143,3 +143,23 @@ test('[safety] a watcher gets each event while it may read all of its keys, and 
   for (const watcher of all) assert.deepEqual(received(watcher), watcher.expected, `watcher ${watcher.id}`);
   assert.deepEqual(endedBy, new Set(['a refusal', ...withdrawals(random).map(({ type }) => type)]));
 });
+
+test('[safety] a watcher waits for its login, and outlives the `auth disable` that ends its token', async () => {
+  const hub = await openHub();
+  const run = (...operations: CommandBody[]) =>
+    hub.run(...operations.map((operation) => ({ operation, principal: ROOT_USER })));
+  const stream = hub.open(create({ ranges: [span('other', '')] }));
+  const principal = { ...ROOT_USER, proof: 'password', password_revision: 2, index: 4 } as const;
+  const watch = (id: number): Watcher => {
+    stream.pending({ type: 'create', create: create({ ranges: [A], watch_id: id }) }, principal);
+    return { id, principal, ranges: [A], stream, expected: [] };
+  };
+  await run({ type: 'auth.useradd', name: 'root', hash: 'hash', no_password: false });
+  const early = watch(1);
+  await run(put('a'));
+  await run({ type: 'auth.usergrantrole', name: 'root', role: 'root' }, { type: 'auth.enable' });
+  await run({ type: 'auth.disable' }, { type: 'auth.enable' }, put('a'));
+  const late = watch(2);
+  await hub.settle();
+  assert.deepEqual([early, late].map(received), [['a 3'], ['canceled']]);
+});
