@@ -60,7 +60,11 @@ function startActors() {
   return { root, actor };
 }
 
-function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = {}) {
+function inspect(
+  root: AnyActor,
+  filter: Partial<InspectionRequest['filter']> = {},
+  more: Partial<ConstructorParameters<typeof Inspection>[0]> = {},
+) {
   const inspection = new Inspection({
     newLines: () => [],
     root: root as unknown as InspectedActor,
@@ -72,6 +76,7 @@ function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = 
     summary: () => null,
     actorSummaries: () => ({}),
     wall_ms: () => 1_000,
+    ...more,
   });
   root.system.inspect((event) => inspection.observe(event));
   return inspection;
@@ -82,6 +87,24 @@ const ofType = <T extends Inspected['type']>(events: readonly Inspected[], type:
 
 const boxes = (events: readonly Inspected[]): MailboxesReport['boxes'] =>
   ofType(events, 'quorate.mailboxes').flatMap((reported) => reported.boxes);
+
+test("a new role, leader or log line is sent with the member's summary in the next frame", () => {
+  const member = { role: 'follower', leader: 'n2' };
+  const lines: object[] = [];
+  const more = { summary: () => member as never, newLines: () => lines.splice(0) as never };
+  const inspection = inspect(startActors().root, {}, more);
+  const summaries = () => inspection.frame().events.filter((event) => 'role' in event);
+  assert.deepEqual([summaries().length, summaries().length], [1, 0]);
+  for (const change of [{ leader: 'n3' }, { role: 'learner' }]) {
+    // Every second frame has a summary anyway.
+    summaries();
+    Object.assign(member, change);
+    assert.partialDeepStrictEqual(summaries(), [change]);
+  }
+  summaries();
+  lines.push({ code: 'drill' });
+  assert.partialDeepStrictEqual(summaries(), [{ logged: [{ code: 'drill' }] }]);
+});
 
 describe('an inspection', () => {
   test('an inspection begins with the system id, chart and state of every actor', () => {
