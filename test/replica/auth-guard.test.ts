@@ -3,10 +3,14 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { checkedLogin, replicaListeners } from '../../replica/auth-guard.js';
+import { errorOf } from '../../common/api/errors.js';
+import { checkedLogin, refuseAuth, replicaListeners } from '../../replica/auth-guard.js';
+import type { Replica } from '../../replica/core/replica.js';
 import { replicaOptions } from '../../replica/options.js';
 import { resolveOptions } from '../../server/config/config.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { newAuthority } from '../access/certificates.js';
+import { only } from '../model/replace.js';
 import { temporaryDirectory } from '../support/directories.js';
 
 const valuesOf = (flags: Record<string, string>) => resolveOptions(replicaOptions, { flags, environment: {} });
@@ -45,4 +49,12 @@ test('[safety] a listener for other machines needs client certificates or a flag
   for (const flags of [{ 'insecure-listen': 'true' }, { 'trusted-ca-file': files['cert-file'] }]) {
     assert.equal(listeners(flags)?.[0]?.needsUsers, undefined);
   }
+});
+
+test('[safety] a replica without a login stops once the cluster demands one, and does not start again', async () => {
+  const directory = temporaryDirectory();
+  const replica = only<Replica>({ status: () => only({ state: 'cutOff' }) });
+  const cluster = only<ClusterPort>({ request: () => Promise.reject(errorOf('UserEmpty')) });
+  await assert.rejects(refuseAuth(replica, cluster, directory), /has auth enabled/);
+  await assert.rejects(checkedLogin(valuesOf({}), directory), /had auth enabled/);
 });

@@ -6,7 +6,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
 import { replace } from '../model/replace.js';
 import { memoryDirectory } from '../store/replica/replica-directory.js';
-import { edge, prefixes } from './memory-replica.js';
+import { edge, prefixes, watch } from './memory-replica.js';
 
 /** The cluster has neither this timeline nor this id. */
 const OTHER = 1;
@@ -63,3 +63,41 @@ for (const isRestored of [false, true]) {
     }
   });
 }
+
+test('[safety] the watchers of a copy are cancelled as compacted when a restored cluster replaces it', async (t) => {
+  const { put, start, faults, until } = await edge(t, {}, asRestored);
+  const revision = await put('/a/k', 'new');
+  const store = await memoryDirectory().open({ prefixes });
+  await (await store.beginCopy(BigInt(OTHER) as ClusterId, revision)).finish();
+  faults.isDown = true;
+  const { replica, becomes } = await start('cutOff', { store });
+  const old = watch(replica);
+  faults.isDown = false;
+  await becomes('following');
+  const { seen } = watch(replica);
+  await until(() => seen.length === 1);
+  await put('/a/k');
+  await until(() => seen.length === 2);
+  assert.deepEqual(
+    [old.seen, seen],
+    [
+      ['created 2', 'compacted 3'],
+      ['created 2', 'put 3'],
+    ],
+  );
+});
+
+test('[safety] after a start, no position reaches beyond the copy, except that of the cluster', async (t) => {
+  const { put, start, directory, until } = await edge(t);
+  await put('/a/k');
+  await (await start()).stop();
+  const store = await directory.open({ prefixes });
+  store.file.notePosition({ timeline: OTHER, revision: 50 });
+  const { replica } = await start('following', { store });
+  const revision = await put('/a/k');
+  await until(() => store.revision === revision);
+  assert.deepEqual(replica.positions, [
+    { timeline: OTHER, revision: 2 },
+    { timeline: store.timeline, revision },
+  ]);
+});

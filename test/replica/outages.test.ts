@@ -1,13 +1,11 @@
 /** A replica and its router during outages, long copies and rejected requests, in simulated time. */
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import { defaultRange } from '../../common/api/default-requests.js';
+import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { edge, prefixes, watch } from './memory-replica.js';
+import { edge, prefixes } from './memory-replica.js';
 
 const LOCAL = { serializable: true };
-const STALE = { stale_reads_ms: 3_600_000 };
 const SLOW_MS = 600;
 /** A timeline that the cluster does not have. */
 const ABANDONED = 1;
@@ -16,135 +14,6 @@ type Edge = Awaited<ReturnType<typeof edge>>;
 
 const fill = ({ run, client }: Edge, keys: number) =>
   run(Promise.all(Array.from({ length: keys }, (_, n) => client.kv.put(`/a/${1000 + n}`, 'old'))));
-
-/** A replica with an old copy, which has just begun a new one over a slow link. */
-async function copyingAgain(t: TestContext) {
-  const site = await edge(t);
-  const { put, faults, run, client } = site;
-  await fill(site, 3_000);
-  const started = await site.start('following', STALE);
-  faults.isDown = true;
-  await started.becomes('cutOff');
-  await put('/a/1000', 'new');
-  await run(client.kv.compact(await put('/other').then(() => put('/other'))));
-  Object.assign(faults, { isDown: false, delay_ms: SLOW_MS });
-  await started.becomes('copying');
-  return { ...site, ...started };
-}
-
-test('if the link fails during a new copy, the old copy serves reads, including those in flight', async (t) => {
-  const { site, run, faults } = await copyingAgain(t);
-  assert.equal(await run(site.get('/a/1000')), 'new');
-  const underWay = site.get('/a/1001');
-  faults.isDown = true;
-  assert.deepEqual(await run(Promise.all([underWay, site.get('/a/1000', LOCAL)])), ['old', 'old']);
-});
-
-test('writes are forwarded during a new copy, and the new copy includes them', async (t) => {
-  const { site, run, replica, becomes, get } = await copyingAgain(t);
-  await run(Promise.all([site.put('/a/1000', 'written'), site.put('/other')]));
-  assert.deepEqual([await run(site.get('/a/1000', LOCAL)), replica.status().state], ['written', 'copying']);
-  await becomes('following');
-  assert.equal(await get('/a/1000'), 'written');
-  assert.notEqual(replica.age_ms, null);
-});
-
-test('[safety] a copy that has missed a write serves only serializable reads, even after a restart', async (t) => {
-  const { site, run, faults, becomes, start, stop, get } = await copyingAgain(t);
-  await run(site.put('/a/1000', 'written'));
-  faults.isDown = true;
-  await becomes('cutOff');
-  assert.equal(await get('/a/1000', LOCAL), 'old');
-  await assert.rejects(get('/a/1000'), /no leader/);
-  await stop();
-  await assert.rejects((await start('cutOff', STALE)).get('/a/1000'), /no leader/);
-});
-
-test('a watcher that starts while the copy is behind is created at the revision that was last read', async (t) => {
-  const { start, put, run, until, faults } = await edge(t);
-  const { site, router } = await start();
-  faults.dropsEvents = true;
-  const read = await put('/a/k');
-  assert.equal(await run(site.get('/a/k')), 'v');
-  const { seen } = watch(router);
-  await until(() => seen.length === 1);
-  faults.dropsEvents = false;
-  const next = await put('/a/k');
-  await until(() => seen.length === 2);
-  assert.deepEqual(seen, [`created ${read}`, `put ${next}`]);
-});
-
-test('a write is acknowledged only once it is in the copy, where it survives a restart', async (t) => {
-  const { start, faults, run } = await edge(t);
-  const first = await start('following', STALE);
-  faults.delay_ms = 100;
-  await run(first.site.put('/a/k', 'one'));
-  faults.dropsEvents = true;
-  await assert.rejects(run(first.site.put('/a/k', 'two')), { maybe_applied: true });
-  faults.isDown = true;
-  await first.stop();
-  const { site } = await start('cutOff', STALE);
-  assert.equal(await run(site.get('/a/k')), 'one');
-});
-
-test('a read that finds the copy behind is left to the cluster before its deadline', async (t) => {
-  const { start, put, run, faults } = await edge(t);
-  await put('/a/k');
-  const { site, replica } = await start();
-  faults.dropsEvents = true;
-  await run(site.put('/other'));
-  const body = { ...defaultRange(fromText('/a/k')), ...LOCAL };
-  const isLeftToCluster = (await run(replica.read({ op: 'kv.range', body }, { timeout_ms: 2_000 }))) === null;
-  assert.ok(isLeftToCluster);
-});
-
-test('a first copy includes the writes that were forwarded while it was made', async (t) => {
-  const site = await edge(t);
-  await fill(site, 600);
-  site.faults.delay_ms = 100;
-  const started = await site.start('copying');
-  let acknowledged = '';
-  while (!started.store.hasCopy) {
-    await site.run(started.site.put('/a/1000', `${acknowledged}x`));
-    acknowledged += 'x';
-  }
-  site.faults.isDown = true;
-  await started.becomes('cutOff');
-  assert.equal(await site.run(started.site.get('/a/1000', LOCAL)), acknowledged);
-});
-
-test('an event outside the prefixes is delivered only once the copy has reached its revision', async (t) => {
-  const { start, put, faults, until, run, cluster } = await edge(t);
-  await put('/a/k');
-  const { router, site, store, becomes } = await start('following', STALE);
-  const { seen } = watch(router, 0, '/other');
-  await until(() => seen.length === 1);
-  faults.delay_ms = 100;
-  const revision = await put('/other');
-  await cluster.advance(120);
-  faults.isDown = true;
-  await becomes('cutOff');
-  assert.ok(seen.length === 1 || store.revision >= revision);
-  assert.equal(await run(site.get('/a/k')), 'v');
-  faults.isDown = false;
-  const last = await put('/other');
-  await until(() => seen.length === 3);
-  assert.deepEqual([seen.slice(1), store.revision], [[`put ${revision}`, `put ${last}`], last]);
-});
-
-test('a replica that starts offline with changed prefixes serves those that it already has', async (t) => {
-  const { start, put, faults, run } = await edge(t);
-  for (const key of ['/a/k', '/b/k', '/c/k']) await put(key);
-  await (await start()).stop();
-  faults.isDown = true;
-  const { site, replica, becomes } = await start('cutOff', { ...STALE, prefixes: ['/a/', '/c/'].map(fromText) });
-  await run(replica.ready());
-  assert.equal(await run(site.get('/a/k')), 'v');
-  for (const key of ['/b/k', '/c/k']) await assert.rejects(run(site.get(key, LOCAL)), /no leader/);
-  faults.isDown = false;
-  await becomes('following');
-  assert.deepEqual([await run(site.get('/c/k', LOCAL)), replica.status().keys], ['v', 2]);
-});
 
 test('a copy that a compaction overtakes keeps its pages, and ends consistent at one revision', async (t) => {
   const site = await edge(t);
@@ -173,19 +42,6 @@ test('a copy that a compaction overtakes keeps its pages, and ends consistent at
   );
 });
 
-test('a copy restarts, and logs that, if changes that it needs are compacted during an outage', async (t) => {
-  const { put, run, client, faults, becomes, replica, until, log, get } = await copyingAgain(t);
-  await until(() => (replica.status().new_copy?.keys ?? 0) > 0);
-  faults.isDown = true;
-  await becomes('cutOff');
-  await run(client.kv.delete('/a/1000'));
-  await run(client.kv.compact(await put('/other').then(() => put('/other'))));
-  Object.assign(faults, { isDown: false, delay_ms: 0 });
-  await becomes('following');
-  assert.equal(await get('/a/1000'), '');
-  assert.match(log.join(), /restarting the copy/);
-});
-
 test('a replica halts if the history went back, even if its last change only deleted a lock', async (t) => {
   const { start, put, run, client, directory } = await edge(t);
   const { header } = await run(client.kv.put('/a/k', 'v'));
@@ -207,27 +63,6 @@ test('a replica halts if the history went back, even if its last change only del
   await store.apply([{ revision: 5, events: [{ type: 'delete', kv: released, cause: 'user' }] }], 5, ABANDONED);
   const { replica } = await start('halted', { store });
   assert.match(replica.status().reason, /history went back/);
-});
-
-test('a replica keeps following after elections that it missed, even across a restart', async (t) => {
-  const { start, put, cluster, faults, until, log } = await edge(t);
-  const elect = async (): Promise<number> => {
-    cluster.member('n1').kill();
-    cluster.member('n1').restart();
-    return put('/a/k');
-  };
-  const first = await start();
-  const { timeline } = first.store;
-  faults.isDown = true;
-  const missed = await elect();
-  faults.isDown = false;
-  await until(() => first.store.revision === missed);
-  assert.ok(timeline > 0 && first.store.timeline > 0 && first.store.timeline !== timeline);
-  await first.stop();
-  const later = await elect();
-  const { store } = await start();
-  await until(() => store.revision === later);
-  assert.deepEqual([store.eventsFrom, log.filter((line) => line.includes('halted'))], [2, []]);
 });
 
 test('a replica resumes after an outage, even if its last value has used up a rate limit', async (t) => {

@@ -6,17 +6,22 @@ import { defaultPut, defaultRange, defaultWatch } from '../../common/api/default
 import { errorOf, errors } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { contains } from '../../common/api/ranges.js';
+import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchEvent } from '../../common/api/watch-types.js';
 import { fromText, toText } from '../../common/base/bytes.js';
 import type { ClusterClient } from '../../server/cluster-client/cluster-client.js';
 import type { Replica } from '../../replica/core/replica.js';
+import { obstacleToReads, withAge } from '../../replica/router/own-answers.js';
 import { PassedWatch } from '../../replica/router/passed-watch.js';
 import { Router } from '../../replica/router/router.js';
 import type { Answered, ClusterPort, WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import { makeRandom, oneOf } from '../store/random-operations.js';
 
 const UNREACHED = 99;
+/** The revision of an answer to the replica's own login. */
+const OWN_LOGIN = 33;
+const HELD_LEASE = 1n;
 const how = { principal: ANONYMOUS, timeout_ms: 1_000 };
 const range = (key: string, end = '') => ({ key: fromText(key), range_end: fromText(end) });
 const at = (revision: number) => ({ revision }) as Header;
@@ -28,6 +33,8 @@ const idle = { pause: nothing, resume: nothing, requestProgress: nothing, cancel
 function routed(cluster: Partial<ClusterPort>) {
   const store = { revision: 10, floor: 10 };
   const seen: string[] = [];
+  /** The keys for which each answer has waited. */
+  const awaited: unknown[] = [];
   let changed = nothing;
   const copy = {
     isConnected: true as boolean,
@@ -38,7 +45,11 @@ function routed(cluster: Partial<ClusterPort>) {
     header: () => at(store.revision),
     holds: ({ key }) => toText(key)?.startsWith('/a/') === true,
     subscribe: (subscriber) => (changed = subscriber),
-    awaitCopy: async ({ revision }) => {
+    holdsKeyOf: (lease) => lease === HELD_LEASE,
+    read: () => Promise.resolve(null),
+    readAtCluster: () => answer(OWN_LOGIN),
+    awaitCopy: async ({ revision }, ranges) => {
+      awaited.push(ranges.map(({ key }) => toText(key)));
       if (revision === UNREACHED) throw errorOf('NoLeader');
       store.floor = Math.max(store.floor, revision);
     },
@@ -60,7 +71,7 @@ function routed(cluster: Partial<ClusterPort>) {
     copy.isConnected = false;
     changed();
   };
-  return { router, store, seen, watch, cut };
+  return { router, store, seen, awaited, watch, cut };
 }
 
 test('a replica holds a range only if its copy covers every key of that range', () => {
@@ -208,4 +219,68 @@ test('[safety] whenever a watcher moves to the copy, it gets each event once, an
     );
     assert.deepEqual(received, expected, `seed ${seed}`);
   }
+});
+
+test('[safety] a linearizable read from before what was shown is refused', async () => {
+  const { router } = routed({ request: () => answer(9) });
+  await assert.rejects(
+    router.request({ op: 'kv.range', body: defaultRange(fromText('/other')) }, how),
+    errors.NoLeader,
+  );
+});
+
+test('[safety] a write, a revocation and an expired lease wait for the keys that they may have changed', async () => {
+  const renew = { op: 'lease.keepalive', body: { ids: [HELD_LEASE] } } as const;
+  const renewed = (ttl_ms: number) => ({ op: renew.op, body: { leases: [{ id: HELD_LEASE, ttl_ms }] } });
+  const cases = [
+    [put, undefined, [['/a/1']]],
+    [{ op: 'lease.revoke', body: { id: HELD_LEASE } }, undefined, [['\0']]],
+    [{ op: 'lease.revoke', body: { id: 2n } }, undefined, [[]]],
+    [renew, renewed(0), [[]]],
+    [renew, renewed(5_000), []],
+  ] as const;
+  for (const [request, result, expected] of cases) {
+    const answered = { ok: true, header: at(12), ...(result && { result }) } as Answered;
+    const { router, awaited } = routed({ request: () => Promise.resolve(answered) });
+    await router.request(request as Parameters<Router['request']>[0], how);
+    assert.deepEqual(awaited, expected, request.op);
+  }
+});
+
+test("[safety] the replica's own login is used only to read keys of its copy", async () => {
+  const { router } = routed({ request: () => Promise.reject(errorOf('PermissionDenied')) });
+  const get = (key: string) => router.request({ op: 'kv.range', body: defaultRange(fromText(key)) }, how);
+  assert.equal((await get('/a/1')).header.revision, OWN_LOGIN);
+  await assert.rejects(get('/other'), errors.PermissionDenied);
+  await assert.rejects(router.request(put, how), errors.PermissionDenied);
+});
+
+test('a watcher that the cluster ends because it was replaced is told to read its keys again', async () => {
+  const { seen, watch } = routed({
+    watch: (_create, _principal, listener) => {
+      queueMicrotask(() => listener.ended({ compact_revision: 0, error: errorOf('ClusterIDMismatch') }));
+      return idle;
+    },
+  });
+  watch(3);
+  await turn();
+  assert.deepEqual(seen, ['compacted 10']);
+});
+
+test('a replica reports an obstacle to the reads that it would refuse, and an unknown age as the highest', () => {
+  const cases = [
+    [{ state: 'following', age_ms: null }, [true, true]],
+    [{ state: 'copying', has_copy: false }, [false, false]],
+    [{ state: 'cutOff', age_ms: 999 }, [true, true]],
+    [{ state: 'cutOff', age_ms: 1_000 }, [true, false]],
+    [{ state: 'halted', age_ms: null }, [true, false]],
+  ] as const;
+  for (const [given, expected] of cases) {
+    const status = { has_copy: true, stale_reads_ms: 1_000, ...given } as ReplicaStatus;
+    assert.deepEqual(
+      [true, false].map((serializable) => obstacleToReads(status, serializable) === null),
+      expected,
+    );
+  }
+  assert.equal(withAge(at(1), null).age_ms, Number.MAX_SAFE_INTEGER);
 });

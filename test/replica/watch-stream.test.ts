@@ -1,6 +1,7 @@
 /** How a replica merges local and forwarded watchers into one stream over NATS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { errorOf } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage } from '../../common/api/watch-types.js';
@@ -8,7 +9,7 @@ import { EMPTY } from '../../common/base/bytes.js';
 import { MergedStream } from '../../replica/nats-watches.js';
 import type { WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
-import { manualClock } from '../client/manual-clock.js';
+import { manualClock, turn } from '../client/manual-clock.js';
 
 const header = { revision: 20 } as Header;
 const event = { event: { kv: { key: EMPTY, value: EMPTY } }, prev_kv: null } as WatchEvent;
@@ -87,4 +88,29 @@ test('[safety] a forwarded event that is ahead of the copy is sent with its own 
   const { sent, first } = twoWatchers(0);
   first.listener.events({ ...header, timeline: 7, revision: 60 }, 50, [event]);
   assert.deepEqual(sent[2]?.header, { timeline: 7, revision: 50 });
+});
+
+test('a request for progress is answered as soon as each watcher has answered it', async () => {
+  const { sent, merged, first, second } = twoWatchers(0);
+  merged.received({ type: 'progress' }, ANONYMOUS);
+  for (const { listener } of [first, second]) {
+    assert.equal(sent.length, 2);
+    listener.progress(header, 20, true);
+    await turn();
+  }
+  assert.equal(sent[2]?.responses[0]?.revision, 20);
+});
+
+test('a cancelled or compacted watcher is stopped and reported once, and a closed stream is silent', async () => {
+  const { clock, sent, merged, first, second } = twoWatchers(0);
+  merged.received({ type: 'cancel', watch_id: 1 }, ANONYMOUS);
+  for (const { listener } of [first, second]) listener.ended({ compact_revision: 9, error: errorOf('Compacted') });
+  assert.deepEqual([first.state, second.state], ['cancelled', 'cancelled']);
+  merged.received({ type: 'end' }, ANONYMOUS);
+  await clock.pass(5_000);
+  const ends = sent.slice(2).map(({ responses: [end] }) => [end?.watch_ids, end?.canceled, end?.compact_revision]);
+  assert.deepEqual(ends, [
+    [[1], true, 0],
+    [[2], true, 9],
+  ]);
 });

@@ -1,6 +1,7 @@
 /** Replaying the journal in key order gives the same index as adding each change when it was written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Clock } from '../../common/base/clock.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { applyBatch } from '../../store/apply/apply-batch.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -8,13 +9,14 @@ import { fromLatin1 } from '../../store/rows/bytes.js';
 import { journalPrefix, prefixRange } from '../../store/rows/keys.js';
 import { makeWriter } from '../../store/rows/varint.js';
 import { checkpointIndex } from '../../store/state/background-work.js';
-import { sweep } from '../../store/state/compaction.js';
+import { forgetSwept, sweep } from '../../store/state/compaction.js';
 import { JournalReplay } from '../../store/state/index-journal.js';
 import { FIRST_KEY, type KeyIndex, makeIndexLoader, PAST_LAST_KEY } from '../../store/state/key-index.js';
 import { sortRoughly } from '../../store/state/key-sort.js';
 import { recoverState } from '../../store/state/recovery.js';
 import type { StoreState } from '../../store/state/store-state.js';
 import { emptyPending, settleBatch, writeBatch } from '../../store/state/write-batch.js';
+import { setLimits, setSmallSlices } from '../support/limits.js';
 import { compact, eagerClock, entryOf, put, remove, txn } from './kv-steps.js';
 import { makeRandom } from './random-operations.js';
 
@@ -115,5 +117,45 @@ test('a rough sort leaves each key less than one group from where a stable sort 
     sortRoughly(bytes, starts, unsorted_max);
     const misplaced = sorted.filter(({ start }, n) => Math.abs(starts.indexOf(start) - n) >= unsorted_max);
     assert.deepEqual(misplaced, []);
+  }
+});
+
+test('[safety] a key that changes after its page of a checkpoint is written is current after a start', async (t) => {
+  setSmallSlices(t);
+  const state = await open(await new MemoryEngineFactory().open('store'));
+  await write(
+    state,
+    Array.from({ length: 30 }, (_, n) => put(`k${n}`)),
+  );
+  const changes = [put('a'), put('k0'), remove('k1')];
+  // The checkpoint pauses after each page.
+  const setTimeout: Clock['setTimeout'] = (resume) =>
+    void write(state, changes.splice(0, 1).concat(put('z'))).then(resume);
+  await checkpointIndex(state, { ...eagerClock, setTimeout });
+  assert.deepEqual(changes, []);
+  const opened = await open(state.engine);
+  assertSameIndex(opened.index, state);
+  assert.equal(opened.journal_bytes, state.journal_bytes);
+});
+
+test('keys that are put behind a sweep, ahead of it or after it are counted once, as by a start', async (t) => {
+  setLimits(t, { compaction_batch_keys: 1, keys_per_turn_max: 1 });
+  const keys = [...'abcd'];
+  const puts = keys.slice(1).flatMap((key) => [put(key), put(`${key}+`)]);
+  // The sweep pauses between keys. The last two moments are the batch of the last key, and the time after the sweep.
+  for (let moment = 0; moment <= keys.length; moment++) {
+    const engines = new MemoryEngineFactory();
+    const state = await open(await engines.open('store'));
+    await write(state, [...keys.map((key) => put(key)), remove('a', { range_end: 'z' }), compact(keys.length + 2)]);
+    let pauses = 0;
+    let written: Promise<void> | undefined;
+    const putAtMoment = (): Promise<void> | undefined =>
+      pauses++ === moment ? (written = write(state, puts)) : undefined;
+    engines.beforeWrite = async () => void (pauses === keys.length - 1 && putAtMoment());
+    await sweep(state, { ...eagerClock, setTimeout: (resume) => void Promise.resolve(putAtMoment()).then(resume) });
+    await (written ?? write(state, puts));
+    const counted = { ...state.index.lingering };
+    await forgetSwept(state);
+    assert.deepEqual(counted, state.index.lingering, `moment ${moment}`);
   }
 });

@@ -8,9 +8,10 @@ import { backupActor } from '../../../actors/backup/backup.js';
 import type { CopyPorts } from '../../../actors/backup/copy.js';
 import { createPace } from '../../../actors/backup/pace.js';
 import type { System } from '../../../actors/shared/messages/dispatch.js';
+import type { WrittenBackup } from '../../../actors/shared/messages/backup.js';
 import { limits } from '../../../common/limits.js';
 import type { ResultBody } from '../../../common/operations/registry.js';
-import type { ExportResult, LogStore } from '../../../store/ports.js';
+import type { LogStore } from '../../../store/ports.js';
 import { manualClock, sameChance, turn } from '../../client/manual-clock.js';
 import { MemoryCopyFiles } from '../../../test-kit/testing/simulated/memory-copy-files.js';
 import { compact, Driver, put } from '../../store/kv-steps.js';
@@ -40,7 +41,7 @@ async function start(t: TestContext, size_MiB = 0) {
   };
   const begin = () => callBackup<string>(system, (reply) => ({ type: 'begin', reply }));
   const end = (id: string) => callBackup<void>(system, (reply) => ({ type: 'end', id, reply }));
-  const write = (path: string) => callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
+  const write = (path: string) => callBackup<WrittenBackup>(system, (reply) => ({ type: 'write', path, reply }));
   const request = (id: string, offset = 0, limit = 0) =>
     callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({
       type: 'read',
@@ -226,4 +227,19 @@ test('a copy is rate-limited, and slowed further for a while under heavy writes'
   log.last += 1_000_000;
   await pauseAfter(200_000, 0);
   assert.equal(await pauseAfter(0, 8 * MiB), 75);
+});
+
+test('a backup has the time at which its copy began, and one that is stopped is not published', async (t) => {
+  const { actor, write, done, files, clock } = await start(t, 1);
+  let written_ms = Infinity;
+  files.before = (operation) => {
+    if (operation !== 'write') return;
+    written_ms = Math.min(written_ms, clock.wall_ms());
+    clock.stall(1_000);
+  };
+  assert.ok((await done(write('first'))).taken_ms <= written_ms);
+  files.before = (operation) => operation === 'read' && actor.stop();
+  await assert.rejects(done(write('second')), /the member is stopping/);
+  while (files.open > 0) await clock.pass(5);
+  assert.deepEqual([...files.published.keys()], ['first']);
 });

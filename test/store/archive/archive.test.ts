@@ -7,7 +7,12 @@ import type { ClusterId } from '../../../common/raft-types.js';
 import { Archive } from '../../../store/archive/archive.js';
 import { BlockEncoder } from '../../../store/archive/blocks.js';
 import { archiveName } from '../../../store/archive/names.js';
-import type { ArchivedRevision, RevisionRange } from '../../../store/archive/types.js';
+import {
+  type ArchivedRevision,
+  type AuthChange,
+  COPY_INDEX,
+  type RevisionRange,
+} from '../../../store/archive/types.js';
 import { sealFrame } from '../../../store/log/log-frames.js';
 import { memoryDisk } from '../engine/memory-disk.js';
 import { makeRandom } from '../random-operations.js';
@@ -202,4 +207,94 @@ test('any range is read whole, however members have cut their files and their re
       assert.equal((await open().stamps(ID, [first])).get(first)?.time_ms, first * 10_000);
     }
   }
+});
+
+test('[safety] copies conflict if one has a record more, or another last record', async () => {
+  const [a, b, c] = [noise('a', 8), noise('b', 8), noise('c', 8)];
+  for (const records of [[a], [a, c], [a, b, c]]) {
+    const { write, read } = directory();
+    write(
+      'n1',
+      history(2, 2, () => ({ records })),
+    );
+    write(
+      'n2',
+      history(2, 2, () => ({ records: [a, b] })),
+    );
+    await assert.rejects(read(2), { reason: 'conflict', reachable: 1 });
+  }
+});
+
+test('a late stamp objects to no clock, and one member does not overrule another with two files', async () => {
+  const { write, read, at } = directory();
+  write(
+    'n1',
+    history(2, 4, () => ({ late: true })),
+  );
+  write('n2', history(2, 4));
+  write(
+    'n3',
+    history(2, 4, () => ({ time_ms: 99_000, late: true })),
+  );
+  assert.deepEqual([await read(2), await at(35)], [history(2, 4), 3]);
+
+  const skewed = directory();
+  skewed.write('n1', history(3, 3));
+  for (const first of [2, 3])
+    skewed.write(
+      'n2',
+      history(first, 3, () => ({ time_ms: 99_000 })),
+    );
+  assert.deepEqual(await skewed.read(3), history(3, 3));
+});
+
+test('a backup gives a time its revision only once its second is over, and shows a gap before it', async () => {
+  const { write, backup, at } = directory();
+  write('n1', history(2, 4));
+  backup(7, '000100');
+  assert.deepEqual(await Promise.all([40, 61].map(at)), [4, 7]);
+  await assert.rejects(at(60.5), { reason: 'gap', reachable: 4 });
+});
+
+test('a survey follows files that are replaced, damaged and removed', async () => {
+  const { disk, open, write } = directory();
+  const archive = open();
+  const found = async (recheck = false) => ends((await archive.survey(ID, { recheck })).archived);
+  write('n1', history(2, 6));
+  assert.equal(await found(), '2-6');
+  const { path, bytes } = write('n1', history(2, 4));
+  assert.equal(await found(), '2-4');
+  flip(bytes, bytes.length - 1);
+  assert.deepEqual([await found(), await found(true), await found()], ['2-4', '2-3', '2-3']);
+  disk.files.delete(path);
+  assert.equal(await found(), '');
+  write('n1', history(2, 7));
+  assert.equal(await found(), '2-7');
+});
+
+test('a change of users counts once, with its rows and its earliest time, and a copy is no change', async () => {
+  const { disk, open } = directory();
+  const accounts = { from: 2, to: 4, rows: [] };
+  const change = (index: number, revision: number): AuthChange => ({
+    ...{ index, revision, accounts },
+    ...{ time_ms: 10, late: false, user: 'root', text: '' },
+  });
+  const copy = { ...change(COPY_INDEX, 3), accounts: { ...accounts, from: 0 } };
+  const byMember = {
+    n1: [{ ...change(8, 3), accounts: undefined }, change(9, 4), copy],
+    n2: [change(7, 2), { ...change(8, 3), time_ms: 20, user: undefined }],
+  };
+  for (const [member, auth] of Object.entries(byMember)) {
+    disk.files.set(`b/${archiveName(ID, member, 0, 2)}`, Buffer.concat([...new BlockEncoder(ID).encode([], auth)]));
+  }
+  assert.deepEqual(await open().authChanges(ID, 3, 3), [change(8, 3)]);
+  assert.deepEqual(await open().authHistory(ID), [change(7, 2), change(8, 3), change(9, 4), copy]);
+});
+
+test("a stamp is found where a member's files overlap, and only in the files of the member that is named", async () => {
+  const { open, write } = directory();
+  write('n1', history(2, 6));
+  write('n1', history(4, 4));
+  write('n2', history(7, 7));
+  assert.deepEqual([...(await open().stamps(ID, [6, 7], 'n1')).keys()], [6]);
 });

@@ -27,6 +27,13 @@ test('the newest change is compared as of the known revision', async () => {
   assert.equal(await diverges(known, put('a', 'y'), put('z')), true);
   assert.equal(await diverges(known, put('z'), put('a', 'x')), true);
   assert.equal(await diverges(known, put('z'), put('z')), true);
+  const twice = { revision: 3, newest: change(3, 2, 'x') };
+  assert.equal(await diverges(twice, put('z'), put('a', 'x')), true);
+  const second = {
+    ...known,
+    newest: [...known.newest, ...change(3, 1).map((each) => ({ ...each, key: bytesOf('b') }))],
+  };
+  assert.equal(await diverges(second, put('a', 'x'), put('z')), true);
   const deleted = { revision: 3, newest: change(3, 0) };
   assert.equal(await diverges(deleted, put('a'), remove('a'), put('a')), false);
   assert.equal(await diverges(deleted, put('a'), put('z')), true);

@@ -138,3 +138,31 @@ test('many similar keys are counted exactly', () => {
   }
   assert.equal(keys.count, 200_000);
 });
+
+test('alarms, lease times and users are read as etcd means them, and broken users are refused', () => {
+  const read = (buckets: Buckets) => readContents(boltBytes({ key: [], ...buckets }));
+  const hasCorrupt = (...kinds: string[]) =>
+    read({ alarm: kinds.map((kind) => [hex(`0801 10${kind}`), '']) }).hasCorruptAlarm();
+  assert.deepEqual([hasCorrupt('01'), hasCorrupt('01', '02')], [false, true]);
+  const leases = read({ lease: [[hex('0000000000000007'), hex('0807 1005 1806')]] }).leases();
+  assert.deepEqual([...leases], [{ id: 7n, ttl_ms: 5_000, remaining_ms: 5_000 }]);
+  assert.deepEqual(
+    [read({}).accounts(), read({ auth: [['authEnabled', hex('01')]] }).accounts()?.enabled],
+    [null, true],
+  );
+  const { users } = read({ authUsers: [['u', hex('0a0175 120168 1a0162 1a0161 1a0162 22020801')]] }).allAccounts();
+  assert.partialDeepStrictEqual(users, [{ name: 'u', hash: '', no_password: true }]);
+  assert.deepEqual(users[0]?.roles, ['a', 'b']);
+  const { roles } = read({ authRoles: [['r', hex('0a0172 1203120162 12050801120161')]] }).allAccounts();
+  assert.deepEqual(
+    roles[0]?.permissions.map(({ type }) => type),
+    ['write', 'read'],
+  );
+  const broken: readonly Buckets[] = [
+    { authUsers: [['v', hex('0a0175')]] },
+    { authUsers: [[hex('ff'), hex('0a01ff')]] },
+    { authRoles: [['r', hex('0a0172 12020803')]] },
+    { auth: [['authRevision', hex('7f00000000000000')]] },
+  ];
+  for (const buckets of broken) assert.throws(() => read(buckets).accounts(), BadFileError);
+});

@@ -6,11 +6,13 @@ import type { CommandBody } from '../../../common/operations/commands.js';
 import type { Index, Term } from '../../../common/raft-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { encodeRevisionKey } from '../../../store/etcd-file/layout.js';
 import { statusOf } from '../../../store/etcd-file/status.js';
 import type { AppliedChanges } from '../../../store/ports.js';
 import type { Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
 import { leaseKey } from '../../../store/rows/keys.js';
 import { toLatin1 } from '../../../store/rows/bytes.js';
+import { importState } from '../../../store/restore/import-state.js';
 import { rebaseState } from '../../../store/state/rebase.js';
 import { revisionKey } from '../../../store/state/revision-record.js';
 import { DIRECTORY, type KvFixture, openKvFixture } from '../../compliance/kv-fixture.js';
@@ -18,7 +20,16 @@ import { rocksIn } from '../engine/rocks.js';
 import { clusterOf, compact, eagerClock, memberOf, put, remove, txn } from '../kv-steps.js';
 import { makeRandom, randomOperation } from '../random-operations.js';
 import { temporaryDirectory } from '../../support/directories.js';
-import { changesOf, exportBytes, MemoryTarget, readBolt, readContents, withHash, workedExample } from './files.js';
+import {
+  boltBytes,
+  changesOf,
+  exportBytes,
+  MemoryTarget,
+  readBolt,
+  readContents,
+  withHash,
+  workedExample,
+} from './files.js';
 
 const grant = (id: bigint, ttl_ms = 600_000): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
 const revoke = (id: bigint): CommandBody => ({ type: 'lease.revoke', id, expired: true });
@@ -213,4 +224,13 @@ test('on RocksDB, a cancelled export holds nothing back, and closing the store e
   assert.equal(statusOf(readContents(await exportBytes(store))).totalKey, 600);
   const closed = exportBytes(store, async ({ phase }) => (phase === 'writing' ? store.close() : undefined));
   await assert.rejects(closed, /closed or replaced/);
+});
+
+test('a revision that only an empty entry carries is kept through an import and an export', async () => {
+  const disk = new MemoryEngineFactory();
+  const engine = await disk.open(DIRECTORY);
+  const file = readContents(boltBytes({ key: [[encodeRevisionKey(1002), '']] }));
+  await importState({ ...file, sha256: '' }, engine, 0, () => undefined);
+  await engine.close();
+  assert.equal(readContents(await exportBytes((await openKvFixture(disk)).store)).revision, 1002);
 });

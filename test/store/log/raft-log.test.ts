@@ -173,6 +173,17 @@ describe('a log knows that it may have lost its end', () => {
     }
   });
 
+  test('[safety] if its last segment is missing, and a crash had left the terminator of the one before', async () => {
+    const disk = memoryDisk();
+    const { log } = await openLog(disk);
+    const write = (at: number) => ({ hardState: hardState(1), entries: [entry(at, 1)] });
+    while (!disk.files.has(segmentPath(2))) await log.write(write(log.last + 1));
+    bytesOf(disk)[framesOf(disk).at(-1)?.end ?? 0] = TERMINATORS.whole;
+    await (await openLog(disk)).log.write(write(log.last + 1));
+    disk.files.delete(segmentPath(2));
+    assert.equal((await hardStateOn(disk)).mayLackEntries, true);
+  });
+
   test('[safety] through restarts and writes, until Raft writes that it has not', async () => {
     const { whole: disk, last } = await withLongLastBatch();
     bytesOf(disk).fill(0, last.end - 100);

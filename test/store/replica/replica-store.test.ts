@@ -43,8 +43,8 @@ async function withCopy() {
   const directory = memoryDirectory();
   const store = await directory.open();
   await copyAt(store, 10, 'c1');
-  const restart: typeof directory.open = (given) => {
-    directory.engines.crash();
+  const restart = (given?: Parameters<typeof directory.open>[0], kept?: (unsynced: number) => number) => {
+    directory.engines.crash(kept);
     return directory.open(given);
   };
   return { ...directory, store, restart };
@@ -244,4 +244,63 @@ test('the sample of format 1 opens, for one process at a time', async () => {
   assert.equal(await shown(store), '20 c1 c2 c3');
   assert.equal((await historyOf(store.kv, 11)).revisions[0]?.revision, 15);
   await store.close();
+});
+
+test('[safety] positions only grow, are bounded, and are durably cut back, as the last contact is', async () => {
+  const { store, restart } = await withCopy();
+  for (let timeline = 0; timeline <= 33; timeline++) store.file.notePosition({ timeline, revision: 5 });
+  for (const revision of [20, 9]) store.file.notePosition({ timeline: 2, revision });
+  store.file.notePosition({ timeline: 0, revision: 50 });
+  store.file.noteContact(1_000_000);
+  await store.file.save();
+  const second = await restart();
+  const { positions } = second.file;
+  assert.deepEqual(
+    [positions.length, positions[0]?.timeline, positions.at(-1)],
+    [32, 3, { timeline: 2, revision: 20 }],
+  );
+  await second.file.forgetPositionsAfter(19);
+  const third = await restart();
+  assert.deepEqual(
+    third.file.positions.slice(-2).map(({ revision }) => revision),
+    [5, 19],
+  );
+  third.file.noteContact(999_999);
+  await new Promise(setImmediate);
+  const fourth = await restart();
+  assert.equal(fourth.file.contact_ms, 999_999);
+  await fourth.file.forgetContact();
+  assert.equal((await restart()).file.contact_ms, 0);
+});
+
+test('a copy keeps its timeline across a restart, and a new one of the same cluster ends no halt', async () => {
+  const { store, restart } = await withCopy();
+  await store.file.noteHalted('gone back');
+  await (await store.beginCopy(CLUSTER, 20, null, 7)).finish();
+  const second = await restart();
+  assert.deepEqual([second.timeline, second.file.halted], [7, 'gone back']);
+  await second.apply([], 21, 8);
+  assert.deepEqual([second.timeline, (await restart()).timeline], [8, 8]);
+});
+
+test('[safety] a copy is not finished once the old one has passed it, and no draft outlasts a restart', async () => {
+  const { store, restart } = await withCopy();
+  const copy = await store.beginCopy(CLUSTER, 11);
+  await putAt(store, 12, 'c2');
+  await assert.rejects(copy.finish(), /not older/);
+  await store.draft.write([pair('c9', 12)]);
+  const { draft } = await restart({}, (unsynced) => unsynced);
+  await draft.write([pair('c3', 12), pair('c4', 12)]);
+  await draft.write([{ ...pair('c4', 13), version: 0 }]);
+  assert.deepEqual(plain((await Array.fromAsync(draft.pages())).flat()), plain([pair('c3', 12)]));
+});
+
+test('a switch that cannot be saved leaves the old copy, also after a later save', async () => {
+  const { store, disk, restart } = await withCopy();
+  const copy = await store.beginCopy(clusterOf(1n), 20, CLUSTER);
+  disk.fail('write', 'ENOSPC');
+  await assert.rejects(copy.finish(), /ENOSPC/);
+  await store.file.save();
+  const restarted = await restart();
+  assert.deepEqual([restarted.cluster, await shown(restarted)], [CLUSTER, '10 c1']);
 });

@@ -1,6 +1,6 @@
 /** Which entries of etcd's log count as missing from its database. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { countUnapplied } from '../../../store/restore/etcd-wal.js';
@@ -33,4 +33,12 @@ test('a lease counts if the database disagrees with its last entry', async () =>
 test('a torn log is refused, and a missing one is reported', async () => {
   await assert.rejects(count(walBytes(from(6, PUT)).subarray(0, 20)), /torn or damaged/);
   assert.equal(await countUnapplied(join(directory, 'none'), 5, new Set()), null);
+});
+
+test('each kind of write counts, in the file with the applied index and in all later ones', async (t) => {
+  const later = join(directory, walName(8));
+  t.after(() => rmSync(later));
+  const [DELETE, TXN, ENABLE_AUTH] = ['2a03 0a0161 a20600', '3200 a20600', 'c23e00 a20600'];
+  writeFileSync(later, walBytes(from(8, TXN, ENABLE_AUTH)));
+  assert.equal(await count(walBytes(from(5, PUT, PUT, DELETE))), 4);
 });
