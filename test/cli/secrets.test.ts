@@ -7,8 +7,8 @@ import { redacted } from '../../common/text/secrets.js';
 import { shownWords } from '../../server/process/command-line.js';
 import { commandLineOf } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
-import { temporaryDirectory, temporaryFile } from '../support/directories.js';
-import { Program, quoratectlPath, quoratePath, run } from '../support/programs.js';
+import { temporaryDirectory } from '../support/directories.js';
+import { Program, quorate, quoratectlPath, quoratePath } from '../support/programs.js';
 import { inTime } from '../support/until.js';
 
 const SECRET = 'hunter2';
@@ -54,39 +54,14 @@ test('a program has hidden its secrets by the time that it connects', async (t) 
   }
 });
 
-test('an error does not repeat a password', { concurrency: 2 }, async (t) => {
-  const url = `nats://app:${SECRET}@127.0.0.1:1`;
-  const files = [
-    `{nats-password:${SECRET}}`,
-    `{nats-password: a,${SECRET}}`,
-    `log-level: info\n  nats-token ${SECRET}`,
+test('quorate does not repeat the password of a misspelled flag, of a stray word or of a URL', async () => {
+  const mistakes = [
+    `--nats-pasword=${SECRET}`,
+    `--nats-password a ${SECRET}`,
+    `--cluster-name=nats://a:${SECRET}@host`,
   ];
-  const mistakes: readonly (readonly [keyof typeof paths, string])[] = [
-    ...[`--nats-pasword=${SECRET}`, `-p${SECRET}`, `--sever=${url}`, `--cluster-name=${url}`].map(ofServe),
-    ...[`--log-level --nats-password=${SECRET}`, `--servers=nats://app:${SECRET}`].map(ofServe),
-    ...files.map((text) => ofServe(`--config-file=${temporaryFile('n1.yaml', text)}`)),
-    ofServe(`--servers=127.0.0.1:1 --auth-token=jwt,${SECRET}=1`),
-    ['quorate', url],
-    ...[`-password=${SECRET}`, `-uroot:${SECRET}`, `--password:${SECRET}`, `--limit --password=${SECRET}`].map(ofGet),
-    ...[`--servers=nats://app:${SECRET}`, `--context=${url}`].map(ofGet),
-    ['quoratectl', `--user root ${SECRET} version`],
-    ['quoratectl', `make-mirror ${url}`],
-    ['etcd', `--discovery-password:${SECRET}`],
-  ];
-  const check = ([name, line]: (typeof mistakes)[number]) =>
-    t.test(`${name} ${line}`, async () => {
-      const { code, stdout, stderr } = await run(paths[name], line.split(' '), { cwd: temporaryDirectory() });
-      assert.doesNotMatch(stdout + stderr, new RegExp(SECRET));
-      assert.match(stderr, /unknown|invalid|unexpected|bad flag|not (defined|a NATS)/);
-      assert.notEqual(code, 0);
-    });
-  await Promise.all(mistakes.map(check));
+  for (const flags of mistakes) {
+    const { code, stderr } = await quorate(['serve', '--name=n1', ...flags.split(' ')], { cwd: temporaryDirectory() });
+    assert.deepEqual([code, stderr.includes(SECRET)], [2, false], stderr);
+  }
 });
-
-function ofServe(flags: string) {
-  return ['quorate', `serve --name=n1 ${flags}`] as const;
-}
-
-function ofGet(flags: string) {
-  return ['quoratectl', `get key ${flags}`] as const;
-}

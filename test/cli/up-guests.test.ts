@@ -1,43 +1,29 @@
-/** What a client without credentials can and cannot do on the NATS servers of `quorate up`. */
+/** What a client without credentials can and cannot do on the NATS server of `quorate up`. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
-import { createInbox, connect as dial, type NatsConnection } from 'nats';
+import { connect as dial } from 'nats';
 import { connect } from '../../client/index.js';
-import { portsFrom } from '../../server/listening/free-ports.js';
 import { freePorts } from '../process/support/ports.js';
 import { directoryOnDisk } from '../support/directories.js';
 import { quorate } from '../support/programs.js';
 import { until } from '../support/until.js';
-import { startUp, type Up } from './up-process.js';
+import { guestAt, listen, startUp, type Up } from './up-process.js';
 
 const data = join(directoryOnDisk(), 'data');
 let servers: readonly string[] = [];
 let up: Up;
 
 before(async () => {
-  const [port = 0] = await freePorts(3);
-  servers = portsFrom(port, 3).map((each) => `127.0.0.1:${each}`);
-  up = startUp(`--data-dir=${data}`, `--nats-port=${port}`, '--nats-nodes=3', '--nodes=1', '--event-feed');
+  const [port = 0] = await freePorts(1);
+  servers = [`127.0.0.1:${port}`];
+  up = startUp(`--data-dir=${data}`, `--nats-port=${port}`, '--nodes=1', '--event-feed');
   await up.line(/^out ready: /);
 });
 after(() => up.stop());
 
-async function guest(t: TestContext, at = 0): Promise<NatsConnection> {
-  const nats = await dial({ servers: servers[at] ?? '', reconnect: false });
-  t.after(() => nats.close());
-  return nats;
-}
-
-/** The errors and the messages that the subscriptions get. */
-async function listen(nats: NatsConnection, subjects: readonly string[], queue = ''): Promise<readonly string[]> {
-  const heard: string[] = [];
-  for (const subject of subjects)
-    nats.subscribe(subject, { queue, callback: (error, message) => void heard.push(error?.code ?? message.subject) });
-  await Promise.race([nats.flush(), nats.closed().then(() => assert.fail('disconnected'))]);
-  return heard;
-}
+const guest = (t: TestContext) => guestAt(t, servers[0]);
 
 test("a guest cannot subscribe to requests, responses or the members' messages", async (t) => {
   const subjects = [
@@ -62,7 +48,12 @@ test("a guest cannot subscribe to requests, responses or the members' messages",
 
 test("a guest cannot forge events or members' messages, nor list the subscriptions of others", async (t) => {
   const nats = await guest(t);
-  for (const subject of ['quorate.events.a', '_quorate.quorate.join.request', '$SYS.REQ.ACCOUNT.PING.CONNZ'])
+  for (const subject of [
+    'quorate.events.a',
+    'quorate.beat',
+    '_quorate.quorate.join.request',
+    '$SYS.REQ.ACCOUNT.PING.CONNZ',
+  ])
     await assert.rejects(nats.request(subject, '{"subscriptions":true}'), /Permissions Violation for Publish/);
 });
 
@@ -76,16 +67,6 @@ test('a guest sends requests, follows the event feed, and uses subjects of its o
   assert.equal((await asker.request('orders.new', '', { timeout: 30_000 })).string(), 'taken');
 });
 
-test('an inbox belongs to one connection at a time, also at another server', async (t) => {
-  const inbox = createInbox();
-  const owner = await guest(t);
-  await listen(owner, [`${inbox}.*`]);
-  for (const end of ['*', '>', '7'])
-    await assert.rejects(listen(await guest(t, 1), [`${inbox}.${end}`]), /disconnected/);
-  await owner.close();
-  await until('the inbox is free', async () => listen(await guest(t, 1), [`${inbox}.*`]).catch(() => undefined));
-});
-
 test('a client whose inbox is not below _INBOX is told so', async (t) => {
   const get = async (): Promise<void> => {
     const client = await connect({ servers: [...servers], inboxPrefix: 'mine' });
@@ -95,17 +76,14 @@ test('a client whose inbox is not below _INBOX is told so', async (t) => {
   await assert.rejects(get, /choose an inbox prefix/);
 });
 
-test('the servers announce only the guarded ports, and their own ports need a password', async (t) => {
-  assert.deepEqual((await guest(t)).info?.connect_urls?.toSorted(), servers.toSorted());
-  const config = readFileSync(join(data, 'nats', 'nats-1.conf'), 'utf8');
-  const [direct = '', routes = ''] = [...config.matchAll(/listen: "(.*)"/g)].map((found) => found[1]);
-  const once = { ignoreClusterUpdates: true, reconnect: false };
-  await assert.rejects(dial({ servers: direct, ...once }), /Authorization Violation/);
-  await assert.rejects(dial({ servers: routes, ...once }), /Authorization Violation/);
-  await assert.rejects(
-    dial({ servers: servers[0] ?? '', user: 'node', pass: 'guess', ...once }),
-    /Authorization Violation/,
-  );
+test("the server's own port needs a password, which only the owner of the directory can read", async () => {
+  const [config, login] = [join(data, 'nats', 'nats-1.conf'), join(data, 'nats', 'login.yaml')];
+  const [, direct = ''] = /listen: "(.*)"/.exec(readFileSync(config, 'utf8')) ?? [];
+  await assert.rejects(dial({ servers: direct, reconnect: false }), /Authorization Violation/);
+  const asNode = { servers: [...servers], user: 'node', pass: 'wrong', reconnect: false };
+  await assert.rejects(dial(asNode), /Authorization Violation/);
+  for (const file of [config, login]) assert.equal(statSync(file).mode & 0o077, 0, file);
+  assert.ok(!up.output.includes(direct), 'clients are sent to the guarded port');
 });
 
 test('settings that the NATS servers in use would ignore are refused', async () => {

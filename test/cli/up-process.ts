@@ -1,5 +1,7 @@
 /** `quorate up` as a child of a test, with the lines that it prints. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { connect as dial, type NatsConnection } from 'nats';
 import { listProcesses } from '../process/support/processes.js';
 import { Program, quoratePath } from '../support/programs.js';
 
@@ -28,4 +30,23 @@ export function processWith(text: string): number {
   const found = listProcesses().find(({ command }) => command.includes(text));
   assert.ok(found !== undefined, `no process has ${text}`);
   return found.pid;
+}
+
+export async function guestAt(t: TestContext, server = ''): Promise<NatsConnection> {
+  const nats = await dial({ servers: server, reconnect: false });
+  t.after(() => nats.close());
+  return nats;
+}
+
+/** The errors and the messages that the subscriptions get. */
+export async function listen(
+  nats: NatsConnection,
+  subjects: readonly string[],
+  queue = '',
+): Promise<readonly string[]> {
+  const heard: string[] = [];
+  for (const subject of subjects)
+    nats.subscribe(subject, { queue, callback: (error, message) => void heard.push(error?.code ?? message.subject) });
+  await Promise.race([nats.flush(), nats.closed().then(() => assert.fail('disconnected'))]);
+  return heard;
 }

@@ -24,6 +24,13 @@ test('a pause drill explains a delay of its length, and no longer one', () => {
   const healthAfter = (event_loop_delay_max_ms: number) =>
     diagnose(examined({ vitals: { n3: { event_loop_delay_max_ms } }, reports: { n3: paused } })).health;
   assert.deepEqual([3_100, 8_000].map(healthAfter), ['healthy', 'warning']);
+  const vitals = { n3: { event_loop_delay_max_ms: 3_100 } };
+  const isolated = { ...paused.events[0], fields: [{ name: 'drill', value: 'isolate' }, fields[1]] };
+  for (const n3 of [
+    { ...paused, wall_ms: 124_000 },
+    { ...paused, events: [isolated] },
+  ])
+    assert.deepEqual(kindsOf({ vitals, reports: { n3 } }), ['late-event-loop']);
 });
 
 const ALL = ['n1', 'n2', 'n3'];
@@ -132,6 +139,22 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
       },
     },
     /term 2: fell silent.*term 3: disk stood still.*term 4/,
+  ],
+  ['leader-changes', { reports: { n1: { departures: departed('handed over', 2, 3, 4, 5, 6, 7) } } }, /changed 6 times/],
+  ['slow-disk', { vitals: { n2: { store_write_p50_ms: 900 } } }, /an fsync takes 900 ms/],
+  ['late-event-loop', { vitals: { n3: { event_loop_delay_p50_ms: 100 } } }, /median delay was 100 ms/],
+  [
+    'memory',
+    { statuses: { n2: { memory_in_use: 360 * MiB } }, reports: { n2: { compact_revision: 49 } } },
+    /quoratectl compaction 50/,
+  ],
+  [
+    'quota',
+    {
+      statuses: { n1: { db_size_in_use: 90 * MiB } },
+      reports: { n1: { history_bytes: 80 * MiB, compact_revision: 50 } },
+    },
+    /^(?!.*quoratectl compaction).*Wait: the last compaction/,
   ],
   ['slow-disk', { vitals: { n2: { log_sync_p50_ms: 400 } } }, /disk of n2 is slow: an fsync takes 400 ms/],
   ['slow-disk', { vitals: { n2: { log_sync_under_way_ms: 5_000 } } }, /stalled for 5 s/],
@@ -401,6 +424,28 @@ const harmless: Readonly<Record<string, Changes>> = {
   'a member that is too busy for a new login': {
     top: { logins: [{ member: 'n2', server: 'c:4222', outcome: 'unreachable', reason: 'no answer in time' }] },
   },
+  'open NATS servers that the nodes run themselves, with authentication': {
+    top: { nats: { is_clustered: true, is_local: false, is_open: true } },
+    statuses: { n1: { own_nats: true } },
+    reports: { n1: { auth_enabled: true } },
+  },
+  'too few answers to tell how many NATS servers there are': {
+    down: ['n2', 'n3'],
+    top: { nats: { ...ONE_SERVER, is_local: false } },
+  },
+  'leader changes that a member knows as drills': {
+    reports: {
+      n1: { departures: departed('handed over', 2, 3, 4, 5, 6, 7).map((each) => ({ ...each, reason: 'drill' })) },
+      n2: { departures: departed('event loop late', 2, 3, 4) },
+    },
+  },
+  'two leader changes that several members report, and old ones': {
+    reports: {
+      n1: { departures: departed('fell silent', 5, 6) },
+      n2: { departures: departed('fell silent', 5, 6) },
+      n3: { departures: departed('fell silent', 2, 3, 4).map((each) => ({ ...each, age_ms: 900_000 })) },
+    },
+  },
   'a report that comes too late': { answers: { n3: { report: null } } },
   'a rolling restart': {
     reports: { n1: { departures: departed('handed over', 2, 3, 4) } },
@@ -459,6 +504,10 @@ test('the routes are a possible cause if the server does not show them, and no m
   assert.match(JSON.stringify(findings), /The NATS server c:4222 may have no route/);
   assert.ok(!kindsOf({ down: ['n1'], top }).includes('cut-off-server'));
   assert.deepEqual(kindsOf({ top: { ...top, has_read: true } }), []);
+  assert.ok(!kindsOf({ down: ['n1', 'n2'], top, statuses: { n3: { own_nats: true } } }).includes('cut-off-server'));
+  const statuses = Object.fromEntries(ALL.map((name) => [name, { ...AT_ONE_SERVER, role: 'follower' }]));
+  assert.deepEqual(kindsOf({ statuses, top }), ['no-leader']);
+  assert.deepEqual(kindsOf({ top: { server_without_routes: 'c:4222' } }), []);
 });
 
 test('a greeting shows routes, none, or nothing', () => {
@@ -497,4 +546,12 @@ test('each kind of finding and each alert has a section in the manual', () => {
     [...kinds, ...linked].filter((kind) => !anchors.includes(kind)),
     [],
   );
+});
+
+test('[safety] the cluster is not called down, nor its data lost, while the missing members may run', () => {
+  const down = ['n1', 'n2'];
+  const unlisted = { down, answers: { n3: { report: null } }, top: { has_read: false, member_list: [] } };
+  const following = { down: ['n1'], statuses: { n2: { leader: 1n }, n3: { leader: 1n } }, top: { has_read: false } };
+  for (const changes of [unlisted, following]) assert.doesNotMatch(diagnose(examined(changes)).verdict, /is down/);
+  assert.doesNotMatch(remediesOf({ down, top: { has_read: false, disconnected: ['n1'] } }), /disaster-recovery/);
 });

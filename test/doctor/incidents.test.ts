@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { withReason } from '../../common/compat/earlier-reasons.js';
+import { drillsIn } from '../../doctor/incidents/drills.js';
 import { incidentsIn } from '../../doctor/incidents/incidents.js';
 import type { PastEvent } from '../../doctor/rules/examination.js';
 
@@ -187,6 +188,38 @@ test('a fault that a drill cannot cause, or that outlasts it, is a warning', () 
   assert.equal(warnsOf('isolate', 90_000, silent, back(60_000)), true);
   assert.equal(warnsOf('transfer', 90_000, silent, back(5_100)), true);
   assert.equal(warnsOf('isolate', 90_000, disk), true);
+
+  const misses = (witness: string, member: string, silent_ms = '2000'): Row => [
+    2_000,
+    0,
+    witness,
+    'warn',
+    'member-silent',
+    '',
+    { member, silent_ms },
+  ];
+  const own = (code: string, fields = {}): Row => [2_500, 0, 'n1', 'warn', code, '', fields];
+  const lost = own('leader-lost', { reason: 'quorum-lost', former_leader: 'n1', term: '2' });
+  const cases: readonly (readonly [rows: Row[], explainedBy: string])[] = [
+    [[misses('n2', 'n1')], 'pause isolate'],
+    [[misses('n2', 'n1', '9000')], ''],
+    [[misses('n2', 'n3')], ''],
+    [[misses('n1', 'n2')], 'isolate'],
+    [[misses('n1', 'n2'), misses('n3', 'n2')], ''],
+    [[own('event-loop-stalled', { stalled_ms: '2500' })], 'pause'],
+    [[own('nats-unreachable')], 'pause'],
+    [[own('previous-run', { exit_code: '1' })], ''],
+  ];
+  for (const [rows, explainedBy] of cases) {
+    const calm = ['pause', 'isolate', 'start'].filter((drill) => !warnsOf(drill, 3_000, ...rows));
+    assert.equal(calm.join(' '), explainedBy, JSON.stringify(rows));
+  }
+  for (const drill of ['kill', 'stop'])
+    assert.equal(warnsOf(drill, 3_000, own('previous-run', { exit_code: '1' })), true);
+  assert.deepEqual(
+    [4_000, 90_000].map((now_ms) => warnsOf('isolate', now_ms, lost)),
+    [false, true],
+  );
 });
 
 test('a follower that is cut off does not depose its leader, and each drill is the cause in a row of its own', () => {
@@ -399,4 +432,103 @@ test('a write that was under way after the recovery is not the duration of a slo
   };
   assert.deepEqual(toldAfter('0'), ['! n2 reported a slow disk.']);
   assert.deepEqual(toldAfter('3000'), ['! n2 reported a slow disk for 3 s.']);
+});
+
+test('a drill lasts until its time is up, or its member is back or removed', () => {
+  const line = (at_ms: number, member: string, code: string, fields = {}): Row => [
+    at_ms,
+    0,
+    member,
+    'info',
+    code,
+    '',
+    fields,
+  ];
+  const kill = line(2_000, 'n1', 'drill', { drill: 'kill' });
+  const cases: readonly (readonly [drill: string, now_ms: number, later: Row[], end: string])[] = [
+    ['kill', 9_000, [line(2_000, 'n2', 'previous-run')], 'Infinity, open'],
+    ['kill', 9_000, [line(2_000, 'n1', 'previous-run', { drill: 'kill' })], '2000'],
+    ['stop', 9_000, [line(2_000, 'n2', 'membership-changed', { member: 'n1', state: 'removed' })], '2000'],
+    ['pause', 5_000, [line(2_000, 'n1', 'other'), line(4_990, 'n2', 'other')], '5000, open'],
+    ['pause', 5_000, [line(4_990, 'n1', 'other')], '4990'],
+    ['pause', 9_000, [line(8_000, 'n1', 'other')], '5000'],
+    ['pause', 90_000, [], '5000'],
+    ['pause', 3_000, [line(2_000, 'n1', 'previous-run')], '2000'],
+    ['pause', 3_000, [kill], '5000, open'],
+    ['isolate', 3_000, [kill], '2000'],
+    ['transfer', 0, [], '0'],
+  ];
+  for (const [drill, now_ms, later, end] of cases) {
+    const events = [line(0, 'n1', 'drill', { drill, for_ms: '5000' }), ...later].map(eventOf);
+    const drills = drillsIn(events.map((each) => ({ ...each, age_ms: now_ms - each.at_ms })));
+    assert.equal(`${drills[0]?.to_ms}${drills[0]?.isOpen ? ', open' : ''}`, end, JSON.stringify([drill, later]));
+    assert.equal(drills.length, later.includes(kill) ? 2 : 1);
+  }
+});
+
+const lostN1 = (at_ms: number, member: string, reason: string, more = {}): Row => [
+  at_ms,
+  0,
+  member,
+  'warn',
+  'leader-lost',
+  '',
+  { reason, former_leader: 'n1', term: '2', ...more },
+];
+const wonByN2 = (at_ms: number, voters = '3'): Row => [
+  at_ms,
+  0,
+  'n2',
+  'info',
+  'leader-elected',
+  '',
+  { leader: 'n2', term: '3', voters },
+];
+
+test('an election is put down to a drill only if that drill can have caused it', () => {
+  const silence = [lostN1(10_000, 'n2', 'leader-silent'), lostN1(10_000, 'n3', 'leader-silent')];
+  const handover = [lostN1(10_000, 'n2', 'handover')];
+  const noQuorum = [lostN1(10_000, 'n1', 'quorum-lost'), lostN1(10_010, 'n2', 'newer-term')];
+  const cases = [
+    ['pause', 'n1', 9_000, silence, true],
+    ['pause', 'n1', 0, silence, false],
+    ['pause', 'n3', 9_000, silence, false],
+    ['start', 'n1', 9_900, silence, false],
+    ['campaign', 'n2', 9_900, silence, false],
+    ['campaign', 'n2', 9_900, handover, true],
+    ['campaign', 'n3', 9_900, handover, false],
+    ['transfer', 'n1', 7_500, handover, true],
+    ['transfer', 'n1', 0, handover, false],
+    ['isolate', 'n3', 9_000, noQuorum, true],
+    ['isolate', 'n3', 5_500, noQuorum, true],
+    ['transfer', 'n3', 9_000, noQuorum, false],
+    ['pause', 'n3', 9_000, [lostN1(10_000, 'n1', 'paused')], false],
+  ] as const;
+  for (const [drill, member, at_ms, losses, isCause] of cases) {
+    const request: Row = [at_ms, 0, member, 'warn', 'drill', '', { drill, for_ms: '2000' }];
+    const incident = incidentsIn([request, ...losses, wonByN2(10_100)].map(eventOf)).find(({ election }) => election);
+    assert.deepEqual(
+      [incident?.isDrill, incident?.isWarning],
+      [isCause, !isCause],
+      `${drill} of ${member} at ${at_ms}`,
+    );
+  }
+});
+
+test('the time without a leader begins when the leader, or so many voters that it lacks a quorum, have lost it', () => {
+  const silent = (at_ms: number, member: string, more = {}) => lostN1(at_ms, member, 'leader-silent', more);
+  const cases: readonly (readonly [voters: string, losses: Row[], leaderless_ms: number | undefined])[] = [
+    ['3', [silent(1_000, 'n3'), silent(9_000, 'n2', { silent_ms: '1000' })], 2_000],
+    ['5', [silent(1_000, 'n3'), silent(2_000, 'n4'), silent(9_000, 'n2')], 1_000],
+    ['3', [silent(1_000, 'n3'), silent(2_000, 'n4', { role: 'learner' }), silent(9_000, 'n2')], 1_000],
+    ['3', [silent(1_000, 'n3', { stalled_ms: '900' }), silent(9_000, 'n2')], undefined],
+    ['3', [lostN1(7_000, 'n1', 'quorum-lost'), silent(9_000, 'n2')], 3_000],
+    ['3', [lostN1(9_500, 'n2', 'connection-closed')], 500],
+  ];
+  for (const [voters, losses, leaderless_ms] of cases) {
+    const [election] = incidentsIn([...losses, wonByN2(10_000, voters)].map(eventOf)).flatMap(
+      (each) => each.election ?? [],
+    );
+    assert.deepEqual(election, { leader: 'n2', term: 3, leaderless_ms }, JSON.stringify(losses));
+  }
 });

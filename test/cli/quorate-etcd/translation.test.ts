@@ -145,6 +145,24 @@ describe('sources', () => {
       gives({ words, variables: { QUORATE_ALLOW_UNKNOWN_VARIABLES: 'true' } }, { name: 'a' });
     }
   });
+  test('an unknown key that is off, empty or only a template is no slip, unless it is in a section', () => {
+    for (const text of ['data-dri: ""', 'auto-tsl: false', 'tls: &tls { auto-tls: true }'])
+      gives(file(`name: a\n${text}`), { name: 'a' });
+    for (const text of [
+      'peer-transport-security: &peer { trusted-ca-fiel: a }',
+      'peer-transport-security: { allowed-nc: a }',
+    ])
+      assert.throws(() => outcome(file(`name: a\n${text}`)), /is unknown, but looks like/, text);
+    assert.throws(() => outcome(file('owner: b')), /etcd\.yaml/);
+    assert.doesNotMatch(gives(file('name: a\nowner=hunter2: b'), {}), /hunter2/);
+  });
+  test('empty variables, and those of images and of commands, set nothing', () => {
+    const log = gives(line('', { ETCD_NAME: '', ETCD_CONFIG_FILE: ' ', ETCD_VERSION: '3.5', ETCD_LOCK_KEY: 'k' }), {
+      name: 'default',
+    });
+    assert.doesNotMatch(log, /ETCD_LOCK_KEY/);
+    gives(line('', { ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL: '5s' }), { watch_progress_ms: 5000 });
+  });
   test('QUORATE_ variables give a peer key, or outside NATS servers', () => {
     gives(line('', { QUORATE_PEER_KEY_FILE: 'k' }), { 'peer-key-file': 'k', 'auto-peer-key': false });
     gives(line('--listen-peer-urls=http://a:1', { QUORATE_SERVERS: 'nats://b:1' }), { routes: undefined });
@@ -223,6 +241,8 @@ describe('refused', () => {
     ['--client-cert-auth --client-crl-file=a', /--client-cert-auth and --client-crl-file cannot be enforced/],
     ['--client-cert-allowed-cn=a', /cannot be enforced, because no client URL has TLS/],
     ['--peer-client-cert-auth', /cannot be enforced, because no peer URL begins with https/],
+    ['--data-dir=d --wal-dir=d/../wal', /--wal-dir is not supported/],
+    ['--wal-dir=wal', /--wal-dir is not supported/],
     ['--data-dir=d --wal-dir=d-wal', /--wal-dir is not supported outside --data-dir/],
   ];
   for (const [text, error] of cases) test(text, () => assert.throws(() => outcome(line(text)), error));
@@ -249,6 +269,18 @@ describe('refused', () => {
     gives(line('--client-cert-auth --peer-client-cert-auth', open), { 'client-cert-auth': false });
     gives(line('--peer-client-cert-auth', { QUORATE_PEER_KEY_FILE: 'k' }), { 'auto-peer-key': false });
     gives(line('--data-dir=d --wal-dir=./d/member/wal'), { 'data-dir': 'd' });
+  });
+
+  test('a check of certificates that nothing enforces, whatever else is set', () => {
+    const servers = { QUORATE_SERVERS: 'nats://b:1' };
+    assert.throws(() => outcome(line('--peer-client-cert-auth', servers)), /cannot be enforced, because members talk/);
+    assert.throws(
+      () => outcome(line('--client-cert-auth', { QUORATE_INSECURE_LISTEN: 'false' })),
+      /cannot be enforced/,
+    );
+    gives(line('--peer-client-cert-auth', { ...servers, QUORATE_PEER_KEY_FILE: 'k' }), { routes: undefined });
+    gives(line('--client-cert-auth=false --peer-client-cert-auth=false --data-dir=d --wal-dir=d'), { 'data-dir': 'd' });
+    gives(line('--listen-peer-urls=https://127.0.0.1:1', { QUORATE_PEER_KEY_FILE: 'k' }), { 'peer-key-file': 'k' });
   });
 
   test('a port for NATS clients without TLS, which etcd does not have', () => {

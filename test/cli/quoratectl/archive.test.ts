@@ -4,10 +4,15 @@ import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { requireIntact } from '../../../cli/quoratectl/commands/archive/open.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { accountsAt } from '../../../store/archive/accounts.js';
 import { Archive } from '../../../store/archive/archive.js';
+import { BlockEncoder } from '../../../store/archive/blocks.js';
+import { archiveName } from '../../../store/archive/names.js';
+import type { ArchiveSurvey } from '../../../store/archive/types.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
+import { encodeRecord, tombstoneOf } from '../../../store/state/revision-record.js';
 import { writeSeedFile } from '../../bench/backup/seed-file.js';
 import { temporaryDirectory } from '../../support/directories.js';
 import { wordsOf } from '../../support/words.js';
@@ -88,7 +93,7 @@ test('a damaged archive file fails both commands, after their output', async () 
   const [name = ''] = await readdir(directory);
   const bytes = await readFile(join(directory, name));
   await writeFile(join(directory, name), bytes.fill(1, bytes.length - 8));
-  for (const command of ['list', 'status', 'status -w json']) {
+  for (const command of ['list', 'list --limit 1', 'status', 'status -w json']) {
     const { code, stdout, stderr } = await archive(command, directory);
     assert.deepEqual([code, stdout === ''], [1, false], command);
     assert.match(stderr, /\.archive is damaged/);
@@ -104,4 +109,48 @@ test('wrong directories, times and cluster ids are refused', async () => {
   assert.match((await archive('list --since soon')).stderr, /^Error: --since "soon"/);
   assert.match((await archive('list --since 4 --until 3')).stderr, /is later than/);
   assert.match((await archive('status --cluster-id 1')).stderr, /give --cluster-id with 0000000000c0ffee/);
+});
+
+test('a gap fails each command whose output it is in', async () => {
+  const directory = temporaryDirectory();
+  const cluster = 0xc0ffeen as ClusterId;
+  await writeSeedFile(join(directory, '1970-01-01T000002Z-0000000000c0ffee-n1-r2.db'), 1, 1);
+  for (const first of [2, 6]) {
+    const revisions = [first, first + 1].map((revision) => {
+      const records = [encodeRecord({ tombstone: true, kv: tombstoneOf(Buffer.from('k'), revision) })];
+      return { revision, time_ms: revision * 1_000, late: false, records, leases: [] };
+    });
+    const blocks = Buffer.concat([...new BlockEncoder(cluster).encode(revisions)]);
+    await writeFile(join(directory, archiveName(cluster, 'n1', first * 1_000, first)), blocks);
+  }
+  const codes = {
+    status: 1,
+    list: 1,
+    'list --limit 3': 1,
+    'list --limit 1': 0,
+    'list --since 6': 0,
+    'list --until 3': 0,
+  };
+  for (const [line, code] of Object.entries(codes)) assert.equal((await archive(line, directory)).code, code, line);
+  assert.match((await archive('list --limit 3', directory)).stderr, /lacks revisions 4 to 5\n.*--since 7\n/);
+});
+
+test('damage is harmless only if its member has begun a later file, and no revision before that is missing', () => {
+  const cases = [
+    [{ revision: 6 }, 2, 5, true],
+    [{ revision: 7 }, 2, 5, false],
+    [{ revision: 9 }, 6, 8, true],
+    [{ revision: 9 }, 7, 8, false],
+    [{ revision: 9 }, 6, 7, false],
+    [{ revision: 6, member: 'n2' }, 2, 9, false],
+    [{ revision: 6, stamp_ms: 0 }, 2, 9, false],
+  ] as const;
+  for (const [next, first, last, isHarmless] of cases) {
+    const file = { path: 'a', member: 'n1', stamp_ms: 1, revision: 2 };
+    const files = [file, { ...file, path: 'b', stamp_ms: 2, ...next }];
+    const survey = { files, damaged: [file], damaged_after: [5], archived: [{ first, last }] };
+    const check = () => requireIntact([survey as unknown as ArchiveSurvey], false);
+    if (isHarmless) check();
+    else assert.throws(check, /a is damaged/, JSON.stringify([next, first, last]));
+  }
 });

@@ -176,6 +176,8 @@ test('[safety] an empty value, or a TTL of 0, is refused before any request', as
       'role grant-permission r read  z',
       'export ',
       'undo k --to 2 --lease=',
+      'undo k --to 2 --seen=0',
+      'lease grant --ttl-ms=0',
     ],
     ...['del k --servers=', 'del k --cluster-name=', 'defrag --members=', 'member add n4 --learner='],
     ...['--prefix= --prune', '--dest-prefix=', '--dest-servers='].map(
@@ -198,4 +200,70 @@ test('[safety] a line for which etcdctl only shows its help runs no command', as
   for (const help of ['--help=1', '-h=t'])
     assert.match((await runCtl(['del', 'a', help], { connect })).stdout, /Delete/);
   assert.match((await runCtl(['--', 'del', 'a'], { connect })).stderr, /must come before --/);
+});
+
+test('a word that looks like a flag stays as it was typed, as an argument and as the value of a flag', () => {
+  const program = buildProgram();
+  const read = (...words: string[]) => readCommandLine(program, words);
+  for (const word of [
+    '-w=5',
+    '-h=db1',
+    '-wjson',
+    '-h',
+    '-5',
+    '-',
+    '--',
+    '--help',
+    '--hex=a=b',
+    '=a',
+    '-w=a\nb',
+    ' a ',
+  ]) {
+    const { words, dashAt, helpWanted, flagNames } = read('lock', 'l', '--hex', '--', word, 'b', word);
+    assert.deepEqual([words, dashAt, helpWanted, [...flagNames]], [['l', word, 'b', word], 1, false, ['hex']]);
+    for (const flag of [['--password', word], [`--password=${word}`]]) {
+      for (const line of [read(...flag, 'get', 'k'), read('get', ...flag, 'k')])
+        assert.deepEqual([line.words, [...line.settings], line.helpWanted], [['k'], [['password', word]], false]);
+    }
+  }
+  assert.deepEqual(read('put', '', '-', '--help=false').words, ['', '-']);
+  assert.deepEqual(
+    ['--help=false', '-h=0', '--help=no'].map((word) => read('get', word).helpWanted),
+    [false, false, true],
+  );
+  assert.equal(read('--hex', 'get', '--limit=1', 'k', '--limit', '2').settings.get('limit'), '2');
+});
+
+test('an empty value is taken where it means none, and a blank one is refused like an empty one', () => {
+  const read = (line: string) => readCommandLine(buildProgram(), line.split('|'));
+  const taken = ['get|--order=|--sort-by=|--user=|--replica=', 'make-mirror|--dest-user=', 'get|--rev=|--help'];
+  for (const line of [...taken, 'context|save|a|--servers=']) read(line);
+  for (const line of ['get|--data-dir=', 'make-mirror|--dest-cluster-name=', 'get|--servers| ', 'put|--lease=""'])
+    assert.throws(() => read(line), /is empty/, line);
+});
+
+test('[safety] an argument that is not UTF-8 is refused if it would be stored, and else gets a warning', async () => {
+  const stored = ['put ? v', 'put k ?', 'del ?', 'lock ?', 'put k -- --user=?', 'context save a --password ?'];
+  const outcomes = [
+    [/^Error: argument \d is not valid UTF-8/, stored],
+    [/^Warning.*\n.*far enough/, ['get ?', 'ls ?', 'watch ?', 'export ?', 'lock l echo ?']],
+    [/^Error: far enough/, ['put k v --user=a:?', 'put k v --user a --password ?']],
+  ] as const;
+  const connect = () => Promise.reject(new Error('far enough'));
+  for (const [text, lines] of outcomes) {
+    for (const line of lines) {
+      const { stderr } = await runCtl(line.replace('?', 'a\uFFFD').split(' '), { connect });
+      assert.match(stderr, text, line);
+    }
+  }
+});
+
+test("a misspelled variable, or one for a command's flag, stops the command unless it is allowed", async () => {
+  const codeOf = async (name: string, ...flags: string[]) =>
+    (await runCtl(['version', ...flags], { environment: { [name]: '1' } })).code;
+  for (const name of ['QUORATECTL_CLUSTERNAME', 'QUORATECTL_DRY_RUN', 'QUORATECTL_TTL_MS']) {
+    const codes = [await codeOf(name), await codeOf(name, '--allow-unknown-variables'), await codeOf(name, '--help')];
+    assert.deepEqual(codes, [128, 0, 0], name);
+  }
+  for (const name of ['HEX', 'WATCH_KEY', 'COMPLETION_TIMEOUT']) assert.equal(await codeOf(`QUORATECTL_${name}`), 0);
 });

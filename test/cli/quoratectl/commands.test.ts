@@ -185,3 +185,22 @@ test('the end of a prefix leaves the prefix as it is, a Buffer too', () => {
   assert.deepEqual([...prefixEnd(key)], [0x61, 0x63]);
   assert.deepEqual([...key], [0x61, 0x62, 0xff]);
 });
+
+test('txn keeps bytes that are white space in Latin-1, and ends a quoted word at its unescaped quote', async () => {
+  const values = {
+    voilà: 'voilà',
+    'Å \t': 'Å',
+    '"a\\\\" --prev-kv': 'a\\',
+    '"a\\" b"': 'a" b',
+    "'a\\n b'": 'a\\n b',
+    '-- -h=a': '-h=a',
+  };
+  const found: string[] = [];
+  const txn = async ({ failure }: TxnRequest) => {
+    for (const each of failure) if ('put' in each) found.push(Buffer.from(each.put.value).toString());
+    return { header, succeeded: false, responses: [] };
+  };
+  const requests = Object.keys(values).map((typed) => ` put k ${typed}\n`);
+  await runCtl(['txn'], { stdin: `\n \n${requests.join('')}\n`, cluster: { txn } });
+  assert.deepEqual(found, Object.values(values));
+});

@@ -69,6 +69,7 @@ test('quoted bytes: escapes, what is printable, and bytes that are no UTF-8', ()
   assert.equal(quoteText('grün ☃ 𝄞 é'), '"grün ☃ 𝄞 é"');
   assert.equal(quoteText('\u00a0\u200b\u{e0001}'), '"\\u00a0\\u200b\\U000e0001"');
   assert.equal(quote(Uint8Array.of(0x61, 0xff, 0xc3, 0xe2, 0x98, 0x62)), '"a\\xff\\xc3\\xe2\\x98b"');
+  assert.equal(quote(Uint8Array.of(0xed, 0xa0, 0x80, 0xef, 0xbb, 0xbf)), '"\\xed\\xa0\\x80\\ufeff"');
   assert.equal(quoteText('\ufffd'), '"\ufffd"');
 });
 
@@ -101,6 +102,7 @@ test('JSON: numbers in full, bytes in base64, what HTML minds escaped', () => {
     goJson(value),
     '{"id":14841639068965178418,"bytes":"AP8=","text":"\\u003c\\u0026\\u003e\\u2028","list":[1,true]}',
   );
+  assert.equal(goJson([Buffer.from('abc').subarray(1), -2n]), '["YmM=",-2]');
   assert.equal(goJson(omitEmpty({ a: 0, b: 0n, c: '', d: false, e: [], f: new Uint8Array(0), g: {} })), '{"g":{}}');
 });
 

@@ -22,7 +22,8 @@ test('a TTL in seconds becomes milliseconds, and one of 0 is refused', async () 
   await runCtl(['lease', 'grant', '--ttl-ms=1500'], { cluster });
   await runCtl(['lease', 'grant', '--ttl-ms=2s'], { cluster });
   await runCtl(['lease', 'grant', '1m30s'], { cluster });
-  assert.deepEqual(requests, [60_000, 1_500, 2_000, 90_000]);
+  await runCtl(['lease', 'grant', '--ttl-ms=5'], { cluster });
+  assert.deepEqual(requests, [60_000, 1_500, 2_000, 90_000, 100]);
 });
 
 test('a TTL that whole seconds do not hold is shown exactly', async () => {
@@ -42,6 +43,7 @@ test('a TTL that is given twice, or makes no sense, is refused', async () => {
   assert.equal(negative.code, 128);
   const twice = await runCtl(['put', 'a', 'b', '--ttl-ms=5', '--lease=7']);
   assert.equal(twice.stderr, 'Error: `--lease` and `--ttl-ms` cannot be set at the same time, choose one\n');
+  assert.match((await runCtl(['put', 'a', 'b', '--ttl-ms=5', '--ignore-lease'])).stderr, /`--ignore-lease` and/);
 });
 
 test('put with a TTL prints the lease that it granted', async () => {

@@ -6,7 +6,9 @@ import type { WatchEvent, WatchOptions } from '../../../client/watch-types.js';
 import type { TxnOperation, TxnRequest } from '../../../common/api/store-types.js';
 import { mirror } from '../../../cli/quoratectl/commands/mirror/mirror-sync.js';
 import type { MirrorSettings } from '../../../cli/quoratectl/commands/mirror/mirror-sync.js';
+import { firstRevisionOf } from '../../../cli/quoratectl/commands/mirror/first-run.js';
 import { errorOf } from '../../../common/api/errors.js';
+import { temporaryDirectory, temporaryFile } from '../../support/directories.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -157,4 +159,72 @@ test('a destination is named by its NATS servers or its name, and nothing else',
   );
   const insecure = await runCtl(['make-mirror', '--dest-insecure-transport']);
   assert.match(insecure.stderr, /^Error: --dest-insecure-transport does not apply to Quorate: use a tls:\/\/ address/);
+});
+
+test('[safety] without a record that can be kept, each run counts as the first', () => {
+  for (const environment of [{}, { HOME: temporaryFile('home', '') }])
+    assert.deepEqual(
+      [5, 9].map((revision) => firstRevisionOf(environment, ['a'], revision)),
+      [undefined, undefined],
+    );
+});
+
+test('[safety] a mirror replays deletions from the first run with the same clusters and prefixes on', async () => {
+  const environment = { HOME: temporaryDirectory() };
+  let revision = 100;
+  /** Returns the revision from which the run looks for deletions. Only the destination has a key. */
+  const since = async (flags: string, ids = [1n, 2n]): Promise<number | undefined> => {
+    let found: number | undefined;
+    revision += 100;
+    const connect = async ({ clusterName }: { clusterName: string }) => {
+      const isSource = clusterName === 'quorate';
+      const own = { ...header, clusterId: ids[isSource ? 0 : 1] ?? 0n, revision: isSource ? revision : 7 };
+      return fakeCluster({
+        get: async () => ({
+          header: own,
+          kvs: isSource ? [] : [{ ...kv('b/1', 2), lease: 0n }],
+          more: false,
+          count: 0,
+        }),
+        watch: (_key, { filters, startRevision }: WatchOptions) => {
+          if (filters !== undefined) found = startRevision;
+          return clusters([]).source.watch('', {});
+        },
+      });
+    };
+    await runCtl(['make-mirror', '--dest-cluster-name=other', ...flags.split(' ')], { connect, environment });
+    return found;
+  };
+  const flags = '--prefix=a/ --dest-prefix=b/';
+  assert.deepEqual([await since(flags), await since(flags), await since(flags)], [undefined, 201, 201]);
+  for (const ids of [
+    [1n, 3n],
+    [3n, 2n],
+    [2n, 1n],
+  ])
+    assert.equal(await since(flags, ids), undefined);
+  for (const other of [
+    '--prefix=c/ --dest-prefix=b/',
+    '--prefix=a/ --dest-prefix=b',
+    '--prefix=a/ --no-dest-prefix',
+    '--prefix=a/',
+  ])
+    assert.equal(await since(other), undefined, other);
+  await since('--prefix=d/ --rev=50');
+  assert.equal(await since('--prefix=d/ --dest-prefix=d/'), 50);
+});
+
+test('in one cluster, prefixes are refused if either contains the other', async () => {
+  const get = async () => ({ header, kvs: [], more: false, count: 0 });
+  for (const flags of [
+    '--prefix=a',
+    '--prefix=a --dest-prefix=ab',
+    '--prefix=ab --dest-prefix=a',
+    '--prefix=a --no-dest-prefix',
+  ]) {
+    const { stderr } = await runCtl(['make-mirror', '--dest-cluster-name=alias', ...flags.split(' ')], {
+      cluster: { get },
+    });
+    assert.match(stderr, /the two prefixes overlap/, flags);
+  }
 });

@@ -118,3 +118,16 @@ test('every command that an error gives as an example is one', async () => {
     assert.match(stderr, /the test did not expect|^$|no directory to store contexts in/, example);
   }
 });
+
+test('[safety] an error does not repeat a password', async () => {
+  const url = 'nats://app:hunter2@host';
+  const flags = ['-password=hunter2', '-pasword=hunter2', '-uroot:hunter2', '--password:hunter2', '--pasword=hunter2'];
+  flags.push('---password=hunter2', '--limit --password=hunter2', `--context=${url}`);
+  const strays = ['--user root hunter2', '--password=a hunter2', '--nats-token a hunter2', 'root:hunter2'];
+  const lines = [...flags.map((flag) => `get k ${flag}`), ...strays.map((words) => `${words} version`)];
+  for (const line of [...lines, `make-mirror ${url}`]) {
+    const { stderr } = await runCtl(line.split(' '), { connect: () => assert.fail('it connected') });
+    assert.match(stderr, /unknown|invalid|unexpected|bad flag/, line);
+    assert.doesNotMatch(stderr, /hunter2/);
+  }
+});

@@ -1,6 +1,7 @@
 /** quoratectl as a process, and with very long input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createInput } from '../../../cli/quoratectl/terminal/input.js';
 import { version as ownVersion } from '../../../server/system/version.js';
 import { freePorts } from '../../process/support/ports.js';
 import { quoratectl } from '../../support/programs.js';
@@ -27,4 +28,15 @@ test('a long transaction is read in linear time, and one of too many lines is re
   // In quadratic time, this would take an hour.
   assert.equal((await run(`put k "a${' '.repeat(1_500_000)}b" --${'h'.repeat(1_500_000)}`)).code, 3);
   assert.match((await run('get k\n'.repeat(200_000))).stderr, /too many operations in txn request/);
+});
+
+test('lines and the rest of the input are the same in whatever pieces they arrive', async () => {
+  const text = 'one\n\na longer line\n\xff\nrest';
+  for (let size = 1; size <= text.length; size++) {
+    const chunks = (text.match(new RegExp(`[^]{1,${size}}`, 'g')) ?? []).map((each) => Buffer.from(each, 'latin1'));
+    const input = createInput(async () => chunks.shift());
+    const lines: string[] = [];
+    for (let line = await input.readLine(); line !== undefined; line = await input.readLine()) lines.push(line);
+    assert.deepEqual([...lines, Buffer.from(await input.readAll()).toString()], text.split(/(?<=\n)/));
+  }
 });

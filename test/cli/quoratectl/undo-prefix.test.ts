@@ -143,6 +143,7 @@ test('[safety] undo neither takes a lock from its holder nor gives it back to a 
   await undo(`--prefix a/ --to ${revision} --lease 0`);
   const one = `a/mutex/7abc000000000002 --to ${revision}`;
   assert.match(await undo(one, 1), /belongs to a lock.*--include-leased/);
+  assert.match(await undo(`${one} --dry-run`), /^skip \(a lock\)/);
   assert.deepEqual(await state(), held);
   await undo(`--prefix a/ --to ${revision} --lease 0 --include-leased`);
   assert.equal((await kv.get('a/mutex/7abc000000000002')).count, 1);

@@ -8,9 +8,9 @@ import { fakeCluster, runCtl } from '../fake-cluster.js';
 
 const ODD_NAME = 'b\u001b[2J\n';
 
-async function withTasks(t: TestContext) {
+async function withTasks(t: TestContext, failing = ['a', ODD_NAME]) {
   const { cluster, client, tasks, work, namesIn, scheduleAll } = await stage(t);
-  await scheduleAll(['a', ODD_NAME, 'good'], { attemptsMax: 1 });
+  await scheduleAll([...failing, 'good'], { attemptsMax: 1 });
   const stop = new AbortController();
   const error = new Error('fetch\u0007 failed', { cause: new Error('refused') });
   work({ run: ({ name }) => (name === 'good' ? 0 : Promise.reject(error)), signal: stop.signal });
@@ -70,5 +70,18 @@ test('it retries the named tasks, or all that were not canceled, and bad input c
   assert.deepEqual(await namesIn('Scheduled'), ['waiting']);
   assert.match(await ctl('t --retry a good typo', 1), /^Retried 1 task\n.*2 tasks not retried: "good", "typo"/);
   assert.deepEqual(JSON.parse(await ctl('t --retry-all -w json')), { retried: [ODD_NAME] });
+  assert.deepEqual(await namesIn('Failed'), ['canceled']);
+});
+
+test('--limit cuts only the listing, and the task that failed first is retried first', async (t) => {
+  const names = Array.from({ length: 23 }, (_, n) => `f${n}`);
+  const { ctl, namesIn } = await withTasks(t, names);
+  const json = async (flags: string) =>
+    JSON.parse(await ctl(`t/ -w json ${flags}`)) as { failed: { name: string }[]; more: boolean; retried: string[] };
+  const [some, all] = [await json(''), await json('--limit 0')];
+  assert.deepEqual([some.failed, some.more, all.failed.length, all.more], [all.failed.slice(0, 20), true, 24, false]);
+  assert.deepEqual((await json('--retry f0 f0')).retried, ['f0']);
+  const rest = all.failed.map(({ name }) => name).filter((name) => names.indexOf(name) > 0);
+  assert.deepEqual((await json('--retry-all')).retried, rest.reverse());
   assert.deepEqual(await namesIn('Failed'), ['canceled']);
 });

@@ -60,12 +60,14 @@ class Bucket {
     else this.expected.set(`p/${key}`, [`v${sequence}`, ttl_ms - age_ms]);
   }
 
-  connection(hasConsumer: boolean): Connection {
-    const latest = this.#latest();
+  /** `info` replaces fields of the stream's description. */
+  connection(hasConsumer: boolean, info = {}, latest = this.latest()): Connection {
     return fakeCluster({
       requestNats: async (subject, body) => {
         const request = JSON.parse(Buffer.from(body).toString()) as MessageRequest;
-        return Buffer.from(JSON.stringify(subject.includes('.INFO.') ? this.#info() : this.#message(request)));
+        return Buffer.from(
+          JSON.stringify(subject.includes('.INFO.') ? { ...this.#info(), ...info } : this.#message(request)),
+        );
       },
       async *consumeLatest() {
         if (!hasConsumer) throw new LinkError('noResponders', 'no consumer');
@@ -74,7 +76,7 @@ class Bucket {
     });
   }
 
-  #latest(): StreamMessage[] {
+  latest(): StreamMessage[] {
     const bySubject = new Map(this.#messages.map((each) => [each.subject, each]));
     return this.#messages.filter((each) => bySubject.get(each.subject) === each);
   }
@@ -84,7 +86,7 @@ class Bucket {
     return {
       ts: new Date(NOW_MS).toISOString(),
       config: { max_age, max_msgs_per_subject: this.#history },
-      state: { messages: this.#messages.length, last_seq: this.#sequence, num_subjects: this.#latest().length },
+      state: { messages: this.#messages.length, last_seq: this.#sequence, num_subjects: this.latest().length },
     };
   }
 
@@ -117,3 +119,19 @@ for (const [name, hasConsumer] of Object.entries({ consumer: true, requests: fal
     });
   });
 }
+
+test('a bucket that lags behind its source, changes, or arrives in part does not pass for complete', async () => {
+  const bucket = new Bucket(createChance(1));
+  for (const key of ['a', 'b']) bucket.write(key);
+  const all = bucket.latest();
+  const doubtsOf = async (info: object, messages = all) => {
+    const read = jetStreamSource('b', '', async () => bucket.connection(true, info, messages));
+    return String((await read(() => undefined)).doubts);
+  };
+  const upstream = { name: 'KV_a', lag: 0, active: 0 };
+  assert.equal(await doubtsOf({ mirror: upstream }), '');
+  assert.match(await doubtsOf({ mirror: { ...upstream, lag: 1 } }), /1 message behind/);
+  assert.match(await doubtsOf({ sources: [upstream, { ...upstream, active: -1 }] }), /cannot reach its source/);
+  assert.match(await doubtsOf({}, [...all, ...all]), /changed while it was read/);
+  await assert.rejects(doubtsOf({}, all.slice(1)), /only 1 of its 2 keys/);
+});

@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import type { Leases } from '../../../../client/lease-types.js';
+import { only } from '../../../model/replace.js';
 import { temporaryDirectory } from '../../../support/directories.js';
+import { header } from '../fake-cluster.js';
 import { numbered, pass, withStore } from './store.js';
 
 test('an export has a line for each key, and leaves out the keys with a lease', async (t) => {
@@ -108,4 +111,11 @@ test('[safety] output that a file takes only in part gives exit code 6', () => {
   const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, main], { cwd: directory });
   assert.match(stderr.toString(), /^Error: cannot write the output: EFBIG/);
   assert.equal(status, 6);
+});
+
+test('a key whose lease ends during the export is exported with a TTL that an import takes', async (t) => {
+  const timeToLive = async (id: bigint) => ({ header, id, ttlMs: -1, grantedTtlMs: 0, keys: [] });
+  const { kv, ctl } = await withStore(t, { lease: only<Leases>({ timeToLive }) });
+  await kv.put('k', 'v', { ttlMs: 600_000 });
+  assert.match((await ctl('export --include-leased')).stdout, /"leased": true, "ttl_ms": 1}/);
 });

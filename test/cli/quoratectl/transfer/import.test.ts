@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { errorOf, errors, QuorateError } from '../../../../common/api/errors.js';
+import { limits } from '../../../../common/limits.js';
 import { fakeCluster, status } from '../fake-cluster.js';
 import { numbered, pass, withStore } from './store.js';
 
@@ -87,6 +88,10 @@ test('[safety] a bad file changes nothing, and the error says where it is bad', 
     [fileWith(`${good}{"key": "b", "value": {"base64": "a b!"}}`), /is not base64/],
     [fileWith(`${good}{"key": "b", "value": "", "value": "v"}`), /"value" appears twice/],
     [fileWith(`${good}{"key": "b", "value": "", "ttl": 5}`), /unknown field "ttl"/],
+    ...['0', '-1', '"5"', 'null'].map(
+      (ttl) => [fileWith(`{"key": "b", "value": "", "ttl_ms": ${ttl}}`), /"ttl_ms" is/] as const,
+    ),
+    [fileWith(`${good}{"key": "b", "value": "", "leased": "no"}`), /"leased" must be/],
     [fileOf(['a']).replace('-1', '-2'), /"format" is "quorate-export-2"/],
     [fileOf(['a', 'a']), /"a" appears more than once/],
     [fileOf([...numbered('k', 9000), 'k1001']), /"k1001" appears more than once/],
@@ -103,7 +108,13 @@ test('[safety] a bad file changes nothing, and the error says where it is bad', 
     ['['.repeat(1001), /too many fields/],
   ];
   for (const [file, error] of files) assert.match((await ctl('import -', file, 3)).stderr, error);
-  for (const line of ['import', 'import a b', 'import - --from-jetstream b', 'import - --dry-run=']) {
+  for (const line of [
+    'import',
+    'import a b',
+    'import - --from-jetstream b',
+    'import - --dry-run=',
+    'import - --no-dest-prefix',
+  ]) {
     await ctl(line, fileOf(['a']), 128);
   }
   await ctl('import - -w table', fileOf(['a']), 4);
@@ -182,4 +193,19 @@ test('a value above the request limit, or an import above the quota, is refused 
   const many = fileOf(numbered('k', 4), 'x'.repeat(800_000));
   assert.match((await ctl('import -', many, 1)).stderr, /space exceeded; the import adds 3,200,224 bytes.*nothing was/);
   assert.deepEqual(await state(), {});
+});
+
+test('a TTL is brought into the range of a lease, and only --overwrite renews that of an equal value', async (t) => {
+  const { kv, lease, ctl, revision } = await withStore(t);
+  const file = fileWith('{"key": "far", "value": "", "ttl_ms": 1e18}, {"key": "plain", "value": ""}');
+  await ctl('import -', file);
+  const { grantedTtlMs } = await lease.timeToLive((await kv.get('far')).kvs[0]?.lease ?? 0n);
+  assert.equal(grantedTtlMs, limits.lease_ttl_ms_max);
+  const before = await revision();
+  assert.match((await ctl('import -', file)).stdout, /2 already had the same value/);
+  assert.equal(await revision(), before);
+  assert.match((await ctl('import - --overwrite', file)).stdout, /replaced 1; 1 already/);
+  const expired = fileWith('{"key": "over", "value": "", "ttl_ms": 0.001}');
+  const { kvs } = await ctl('import -', expired).then(() => kv.get('over', { revision: before + 2 }));
+  assert.notEqual(kvs[0]?.lease ?? 0n, 0n);
 });

@@ -12,6 +12,7 @@ test('ls shows one level with the counts of its folders, and escapes what a term
   assert.equal((await ctl('ls')).stdout, 'a\na/  (6 keys)\nab\n\\xff/  (1 key)\n');
   assert.equal((await ctl('ls a/')).stdout, 'a/\na/\\x1b[2J\\x0a\na/b\na/c/  (2 keys)\na/d/  (1 key)\n');
   assert.equal((await ctl('ls none')).stdout, '');
+  assert.equal((await ctl('ls a/d/ --hex')).stdout, '\\x61\\x2f\\x64\\x2f\\x31\n');
   assert.deepEqual(JSON.parse((await ctl('ls -w json')).stdout), {
     entries: [{ key: 'a' }, { folder: 'a/', count: 6 }, { key: 'ab' }, { folder: { base64: '/y8=' }, count: 1 }],
   });

@@ -104,3 +104,20 @@ test('[safety] a mirror replays the deletions since its first run, and only --pr
   const client = await cluster.client();
   await forSeeds(3, (seed) => new Run(client, createChance(seed), `from${seed}/`, `to${seed}/`).play());
 });
+
+test('a mirror replays the deletions that a compaction has left, and names the other keys', async (t) => {
+  const cluster = await testCluster({ seed: 1, members: 1 });
+  t.after(() => cluster.close());
+  const client = await cluster.client();
+  const { kv } = client;
+  const setup = { connect: async () => connectionOf(client, false), environment: { HOME: temporaryDirectory() } };
+  const run = () => runCtl(['make-mirror', '--dest-cluster-name=quorate', '--prefix=a/', '--dest-prefix=copy/'], setup);
+  for (const key of ['a/early', 'a/late', 'a/last']) await kv.put(key, '');
+  await run();
+  await kv.delete('a/early');
+  await kv.put('other', '');
+  await kv.compact((await kv.delete('a/late')).header.revision);
+  await kv.delete('a/last');
+  assert.match((await run()).stderr, /keeping "copy\/early" at/);
+  assert.equal((await kv.get('copy/', { prefix: true })).count, 1);
+});
