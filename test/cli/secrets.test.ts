@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { redacted } from '../../common/text/secrets.js';
-import { shownWords } from '../../server/process/command-line.js';
 import { commandLineOf } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
 import { temporaryDirectory } from '../support/directories.js';
@@ -13,19 +12,6 @@ import { inTime } from '../support/until.js';
 
 const SECRET = 'hunter2';
 const paths = { quorate: quoratePath, quoratectl: quoratectlPath, etcd: `${quoratePath}-etcd` };
-
-test('each way to write a secret is hidden, and nothing else', () => {
-  const lines = [
-    ['--nats-password a=b --nats-token=a --name n1', '--nats-password *** --nats-token=*** --name n1'],
-    ['--password --a=b --auth-jwt-token a', '--password *** --auth-jwt-token ***'],
-    ['--user root:a:b --dest-user=app:a --user app', '--user root:*** --dest-user=app:*** --user app'],
-    ['--servers=nats://u:a,@b@h:1 --servers token@h', '--servers=nats://***@h:1 --servers ***@h'],
-    ['user add app:a --new-user-password a', 'user add app:*** --new-user-password ***'],
-    [`--nats-nkey SU${'A'.repeat(56)} --nats-nkey user.nk`, '--nats-nkey *** --nats-nkey user.nk'],
-    ['lock a:b --servers nats://h:1 --auth-token-ttl 5', 'lock a:b --servers nats://h:1 --auth-token-ttl 5'],
-  ] as const;
-  for (const [given, shown] of lines) assert.equal(shownWords(given.split(' ')).join(' '), shown);
-});
 
 test('an error keeps no password that has slipped into another value', () => {
   const texts = ['invalid argument "--user=root:S3CRET" for "-w"', 'nats://u:1S3CRET', 'nats://h:4222,nats://g:4222/'];

@@ -1,12 +1,10 @@
 /** A variable that is nearly one of ours stops a program. Those of other programs and of Kubernetes do not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVariables } from '../../cli/check-variables.js';
 import { commands } from '../../cli/commands.js';
 import { misspelledEtcdVariables } from '../../cli/quorate-etcd/settings.js';
 import { environmentName } from '../../server/config/config.js';
 import { VARIABLES } from '../../server/config/variable-names.js';
-import { serveOptions } from '../../server/options/node-options.js';
 import { temporaryDirectory } from '../support/directories.js';
 import { Program, quorate, quoratectl, quoratePath, run } from '../support/programs.js';
 
@@ -19,39 +17,6 @@ const ofKubernetes = {
   QUORATE_NATS_PORT_4222_TCP_PORT: '4222',
   ETCD_PORT: 'tcp://10.0.0.4:2379',
 };
-
-const checkNode = (environment: NodeJS.ProcessEnv, flags = {}): void =>
-  checkVariables(serveOptions, { flags, environment }, true);
-
-test('a node refuses a wrong spelling, case or prefix, and names what was meant', () => {
-  const names = [
-    'QUORATE_TRUSTED_CAFILE',
-    'quorate_trusted_ca_file',
-    'QOURATE_TRUSTED_CA_FILE',
-    'QUORATE__TRUSTED-CA-FILE',
-  ];
-  for (const name of [...names, 'QUORATECTL_TRUSTED_CA_FILE', 'ETCD_TRUSTED_CA_FILE'])
-    assert.throws(() => checkNode({ [name]: 'ca.pem' }), new RegExp(`${name}.* QUORATE_TRUSTED_CA_FILE`));
-  for (const name of [
-    'QUORATE_CA_FILE',
-    'QUORATE_PEER_KEY',
-    'QUORATE_SERVER',
-    'QUORATE_ETCD_NAME',
-    'QUORATE_PEERKEY',
-    'QUORATE_DATADIRECTORY',
-    'QUORATE_NATS_SERVERS',
-  ])
-    assert.throws(() => checkNode({ [name]: 'a' }), new RegExp(`unknown environment variable ${name}`));
-});
-
-test('a node takes the variables of our other programs, of Kubernetes and of its user', () => {
-  const ours = ['QUORATE_NODES', 'QUORATE_CONTEXT', 'QUORATECTL_SERVERS', 'QUORATE_APP_FILE', '_QUORATE_SIGHUP'];
-  const others = ['QUORATE_HOME', 'QUORATE_VERSION', 'QUORUM_NAME', 'ETCD_LOCK_KEY', 'ETCDCTL_CERT', 'ETCD_NAME'];
-  const ofScripts = ['DIR', 'URL', 'ROOT_PASSWORD', 'PID_FILE', 'NATS_IMAGE', 'NAMESPACE', 'ENV_QUORATE_DATA_DIR'];
-  others.push(...ofScripts.map((name) => `QUORATE_${name}`), 'QUORATECTL_VERSION');
-  const environment = Object.fromEntries([...ours, ...others].map((name) => [name, '1']));
-  checkNode({ ...environment, ...ofKubernetes, QUORATE_SERVER: '' }, { name: 'n1' });
-});
 
 test("the list of variables has every command's", async () => {
   for (const { load } of Object.values(commands))

@@ -272,7 +272,13 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       a.sendProgress([bob.id], progress);
       await received.until(() => received.progress.length > 0);
       assert.deepEqual([received.progress, received.addresses], [[{ from: alice.id, report: progress }], sent]);
-      const resignation = { term: 7, why: 'this member is stopping', is_orderly: true };
+      const resignation = {
+        term: 7,
+        why: 'this member is stopping',
+        reason: 'stopping',
+        stalled_ms: 9,
+        is_orderly: true,
+      };
       a.sendResignation([bob.id], resignation);
       await received.until(() => received.resignations.length > 0);
       assert.deepEqual([received.resignations, received.addresses], [[{ from: alice.id, resignation }], sent]);

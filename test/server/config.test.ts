@@ -78,6 +78,13 @@ describe('an invalid value is rejected with its flag, the value, and what is exp
       /unknown key "heartbeat"; valid keys: name, /,
     );
     assert.throws(() => resolve({ 'config-file': file('constructor: 1') }), /unknown key "constructor"/);
+    for (const text of [
+      '{nats-password:hunter2}',
+      '{nats-password: a,hunter2}',
+      'nats-token hunter2: a',
+      'a=hunter2: a',
+    ])
+      assert.throws(() => resolve({ 'config-file': file(text) }), /^(?!.*hunter2).*unknown key/, text);
     assert.throws(() => resolve({ 'config-file': file('a: [') }), /--config-file: cannot read .*invalid YAML/);
     assert.throws(() => resolve({ 'config-file': file('- a') }), /--config-file: .*expected YAML/);
     assert.throws(() => resolve({ 'config-file': join(directory, 'none') }), /--config-file: cannot read/);

@@ -112,6 +112,21 @@ describe('valid flags of the etcd API', () => {
     assert.deepEqual(openToOthers(bare), ['http://10.0.0.1:2379']);
   });
 
+  test('a URL needs users if nothing else keeps other hosts out', () => {
+    const remote = { ...url('https://10.0.0.1:2379'), ...pair };
+    const forHttp = { ...url('http://127.0.0.1:2379'), ...pair, 'listen-client-http-urls': 'https://10.0.0.1:2380' };
+    for (const [flags, expected] of [
+      [remote, true],
+      [forHttp, true],
+      [{ ...forHttp, 'enable-grpc-gateway': 'false' }, undefined],
+      [{ ...remote, 'trusted-ca-file': ca }, undefined],
+      [{ ...remote, 'insecure-listen': 'true' }, undefined],
+      [{ ...remote, ...url('https://127.0.0.1:2379') }, undefined],
+    ] as const) {
+      assert.equal(etcdApiListeners(values(flags))?.at(-1)?.needsUsers, expected, JSON.stringify(flags));
+    }
+  });
+
   test('--advertise-client-urls sets the address for clients, even without a listener', () => {
     const read = values({
       ...url('http://0.0.0.0:2379'),

@@ -267,6 +267,7 @@ test('quorate up rejects --cacert for its own NATS server, and a user without a 
 
 test('a secret in an address or a configuration file is never shown, even in an error', () => {
   const shown = ['nats://u:p@a:1', 'u:p@a', 'nats://p@ss@a', 'tls://u:p@[::1]:4222'].map(withoutSecrets);
+  assert.doesNotMatch(withoutSecrets('nats://u:SUPERSECRET'), /SUPERSECRET/);
   assert.deepEqual(shown, ['nats://a:1', 'nats://a', 'nats://a', 'tls://[::1]:4222']);
   assert.throws(
     () => accessOf({ servers: 'nats://u:SUPERSECRET@a b' }),

@@ -16,7 +16,7 @@ import { Secrets } from '../../server/own-nats/secrets.js';
 import { serverLog } from '../../server/own-nats/server-log.js';
 import { realClock } from '../../server/system/clock.js';
 import { listenAddressOf } from '../../server/listening/listen.js';
-import { routeCertificates } from '../../server/tls/certificate.js';
+import { portCertificates, routeCertificates, selfSignedCertificate } from '../../server/tls/certificate.js';
 import { newAuthority } from '../access/certificates.js';
 import { silentLogger } from '../actors/test-ports.js';
 import { manualClock } from '../client/manual-clock.js';
@@ -45,12 +45,15 @@ test('flags that would leave the server open or unusable are rejected with an er
   assert.equal(plan(tls)?.routeTls?.ca_file, tls['peer-trusted-ca-file']);
   assert.equal(plan({ 'listen-nats-urls': 'nats://0.0.0.0:4222', 'insecure-listen': 'true' })?.clients?.port, 4222);
   const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
-  for (const more of [tls, { 'insecure-listen': 'true' }]) assert.ok(plan({ ...drawing, ...more }));
+  for (const more of [tls, { 'insecure-listen': 'true' }, { 'listen-peer-urls': 'http://127.0.0.1:1' }])
+    assert.ok(plan({ ...drawing, ...more }));
   for (const [flags, error] of [
     [drawing, /could get the peer key.*--insecure-listen/],
     [{ 'peer-key-file': undefined }, /needs --peer-key-file/],
     [{ servers: 'nats://a:4222' }, /--servers is for external NATS servers/],
     [{ 'listen-peer-urls': undefined, 'auto-peer-key': 'true' }, /add --listen-peer-urls/],
+    [{ 'listen-peer-urls': undefined, 'nats-guests': 'true' }, /--nats-guests needs the built-in/],
+    [{ ...drawing, 'listen-peer-urls': 'http://127.0.0.1:1,http://10.0.0.1:1' }, /could get the peer key/],
     [{ 'listen-nats-urls': 'nats://0.0.0.0:4222' }, /would expose passwords/],
     [{ 'listen-nats-urls': 'tls://0.0.0.0:4222' }, /needs --cert-file and --key-file/],
     [{ 'listen-nats-urls': 'tls://a:1', 'cert-file': file(), 'key-file': file() }, /--cert-file: .* cannot be read/],
@@ -81,6 +84,24 @@ test('a route certificate covers its hosts, never expires, and verifies only und
   assert.ok(authority.ca && certificate.verify(authority.publicKey));
   assert.ok(authority.raw.includes('\x0c\x0dQuorate peers'), 'the name is a UTF8String, as in every release');
   assert.ok(!certificate.verify((await authorityOf(randomBytes(32))).publicKey));
+});
+
+test("a client port's certificate verifies under its peer key's authority, and a self-signed one ends", async () => {
+  const seedOf = (byte: number) => new Secrets(new Uint8Array(32).fill(byte), file(), 'quorate').portAuthoritySeed;
+  const issued = await Promise.all([1, 1, 2].map((byte) => portCertificates(seedOf(byte), ['n1'])));
+  const certificate = new X509Certificate(issued[0]?.cert ?? '');
+  const authorities = issued.map(({ ca }) => new X509Certificate(ca));
+  const verdicts = authorities.map((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
+  assert.deepEqual(verdicts, [true, true, false]);
+  assert.deepEqual(certificate.keyUsage, ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'], 'for servers and clients');
+
+  const end = new Date('2060-01-01');
+  const { cert, key } = await selfSignedCertificate(['n1'], end);
+  const own = new X509Certificate(cert);
+  assert.deepEqual(
+    [own.validToDate, own.checkHost('n1'), own.checkPrivateKey(createPrivateKey(key))],
+    [end, 'n1', true],
+  );
 });
 
 test('a generated peer key is random and saved, and a key from the operator is never handed out', async () => {

@@ -45,7 +45,8 @@ test('a file that is not UTF-8 keeps the key that it always had, with a warning'
 });
 
 test("a TLS key, which etcd's flag of the same name expects, causes a warning", () => {
-  assert.equal(keyOf(newAuthority('peer').key)[1], 1);
+  const { key, certificate } = newAuthority('peer');
+  for (const content of [key, certificate + key]) assert.equal(keyOf(content)[1], 1);
 });
 
 test('a public file is refused in each encoding, unless a flag allows it', () => {
@@ -53,7 +54,8 @@ test('a public file is refused in each encoding, unless a flag allows it', () =>
   const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
   const ofSsh = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA anna@host';
   const binary = new X509Certificate(certificate).raw;
-  for (const content of [certificate, btoa(certificate), binary, publicKey, ofSsh, Buffer.alloc(65)]) {
+  const others = [`age1${'q'.repeat(58)}`, `UA${'B'.repeat(54)}`, 'ecdsa-sha2-nistp256 AAAAE2VjZHNh'];
+  for (const content of [certificate, btoa(certificate), binary, publicKey, ofSsh, ...others, Buffer.alloc(65)]) {
     assert.throws(() => keyOf(content), /and so no secret.*--insecure-peer-key/);
     assert.equal(keyIn(join(directory, 'peer.key'), true)[0].length, 16);
   }

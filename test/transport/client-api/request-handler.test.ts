@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { badRequest } from '../../../common/api/errors.js';
+import { namedSender, withSender } from '../../../common/api/origin.js';
 import { EMPTY } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { type ClusterId, memberId, revision } from '../../../common/raft-types.js';
@@ -14,6 +15,7 @@ import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../../tran
 import { DECLINED, decodeAnswer, encodeRequest, headerNames, NO_HEADERS } from '../../../transport/wire/codec.js';
 import { pack } from '../../../transport/wire/encoders/msgpack-encode.js';
 import { createMessageBudgets } from '../../../transport/held-messages.js';
+import { writeOrigins } from '../../../transport/wire/origins.js';
 import { isServedBy, PROBE_BODY } from '../../../transport/wire/probe.js';
 import { manualClock } from '../../client/manual-clock.js';
 import { putRequest, rangeRequest } from '../../store/kv-steps.js';
@@ -27,7 +29,7 @@ function openHandler(unsent = 0, budgets = createMessageBudgets(8 * MiB), clock 
   const queue = idleQueue();
   const handler = new RequestHandler({
     queue,
-    handlers: collectingInto(pending),
+    handlers: { ...collectingInto(pending), successorAt: (cluster) => (cluster === '7' ? 42 : 0) },
     clock,
     sessionName: () => 'session',
     request_bytes_max: limits.request_bytes_max,
@@ -312,5 +314,58 @@ test('a request with a malformed header leaves nothing open', async () => {
     }
     await handler.settled();
     assert.ok(handler.isIdle(), malformed);
+  }
+});
+
+test("the rejection of another cluster's client says whether this cluster has replaced that one", () => {
+  const { handler } = openHandler();
+  handler.serve(header.cluster_id);
+  const replies: unknown[] = [];
+  for (const cluster of ['7', '8']) {
+    handler.receive({
+      endpoint: 'kv.put',
+      term: null,
+      body: encodeRequest(put, 'json'),
+      header: (name) => (name === headerNames.clusterId ? cluster : ''),
+      reply: (_, headers) => replies.push([headers?.get(headerNames.successorAt), headers?.has(headerNames.error)]) > 0,
+    });
+  }
+  assert.deepEqual(replies, [
+    ['42', true],
+    ['0', true],
+  ]);
+});
+
+test('each write of a batch has its own group and sender', () => {
+  const { pending, send } = openHandler();
+  const requests = [1, 2, 3].map((number) => ({ number, since: 0, request: put }));
+  const senders = ['a', 'a', 'b'].map(namedSender);
+  send('batch', encodeBatch({ client: new Uint8Array(16), requests }, 'msgpack'), {
+    [headerNames.groups]: '1:7,1:,1:9',
+    [headerNames.origins]: writeOrigins(senders.map((sender) => ({ origin: withSender('||', sender) }))),
+  });
+  assert.deepEqual(
+    pending.map(({ group }) => group),
+    [7, undefined, 9],
+  );
+  assert.deepEqual(
+    pending.map(({ sender }) => sender),
+    senders,
+  );
+});
+
+test('each wait for open requests ends with the last answer, or at its limit', async () => {
+  const clock = manualClock();
+  const { handler, pending, send } = openHandler(0, undefined, clock);
+  for (const isAnswered of [true, true, false]) {
+    for (let count = 0; count < 2; count++) send('kv.put', encodeRequest(put, 'msgpack'));
+    let ended = 0;
+    for (let count = 0; count < 2; count++) void handler.settled().then(() => ended++);
+    pending.pop()?.answer(written);
+    await clock.pass(1);
+    assert.equal(ended, 0);
+    if (isAnswered) pending.pop()?.answer(written);
+    await clock.pass(isAnswered ? 1 : limits.drain_max_ms);
+    assert.equal(ended, 2);
   }
 });

@@ -138,6 +138,8 @@ test('text that is no object, ends early or is too long is refused', () => {
   refused(() => createJsonCutter(100).add('nothing'), /"nothing" is not a JSON object/);
   refused(() => createJsonCutter(100).add('{bad}'), /invalid JSON/);
   refused(() => createJsonCutter(100).add(`{"a":"${'x'.repeat(100)}`), /limit 100 characters/);
+  assert.equal(createJsonCutter(7).add('{"a":1} '.repeat(3)).length, 3, 'the limit is for each object');
+  refused(() => ['{"a":"xx', 'xxxxxxxx'].forEach(createJsonCutter(10).add), /limit 10 characters/);
   const cutter = createJsonCutter(100);
   cutter.add('{"a":');
   refused(() => cutter.end(), /unexpected end of JSON/);

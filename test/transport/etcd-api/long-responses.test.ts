@@ -99,7 +99,12 @@ test('long responses wait for their readers as far as the heap allows; a write i
   const sent = (): Promise<void> => Promise.resolve();
   await pacer.holding(writeRange(header, long), async () => {
     await assert.rejects(pacer.holding(writeRange(header, long), sent), /too many requests/);
-    await assert.rejects(pacer.holding(writeTxn(header, txn), sent), /was applied at or before revision 7/);
+    for (const succeeded of [true, false]) {
+      const applied = new RegExp(`was applied at or before revision 7.* ${succeeded ? 'held' : 'failed'}$`);
+      await assert.rejects(pacer.holding(writeTxn(header, { ...txn, succeeded }), sent), applied);
+    }
+    const deleted = writeDelete(header, { revision: at, deleted: 3_000, prev_kvs: long.kvs });
+    await assert.rejects(pacer.holding(deleted, sent), /deleted keys: 3000$/);
     await pacer.holding(writeRange(header, { ...short, kvs: [large] }), sent);
   });
   await assert.rejects(

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Echoes } from '../../../transport/nats/connection/echoes.js';
+import { Pings } from '../../../transport/nats/connection/pings.js';
+import type { Login } from '../../../transport/nats/dial/login.js';
 import { manualClock } from '../../client/manual-clock.js';
 
 function withEchoOut() {
@@ -49,4 +51,30 @@ test('a lost or a repeated echo changes no later measurement', () => {
   }
   assert.equal(echoes.round_trip_ms, 2);
   assert.ok(!echoes.isLate());
+});
+
+test('other input excuses each pong for about two seconds', async () => {
+  const clock = manualClock();
+  const socket = { bytesRead: 0 };
+  let pong = Promise.withResolvers<void>();
+  const login = { socket, nats: { flush: () => pong.promise } } as unknown as Login;
+  const events: string[] = [];
+  const pings = new Pings(login, clock, { least_ms: 0 }, (event) => void events.push(event));
+  const receiveFor = async (time_ms: number): Promise<void> => {
+    for (let passed_ms = 0; passed_ms < time_ms; passed_ms += 50) {
+      socket.bytesRead++;
+      await clock.pass(50);
+    }
+  };
+  await Promise.all([pings.ping(), pong.resolve()]);
+  for (let round = 0; round < 2; round++) {
+    pong = Promise.withResolvers();
+    pings.suspect();
+    await receiveFor(1_500);
+    assert.equal(events.length, 0);
+    await receiveFor(600);
+    pong.resolve();
+    await clock.pass(0);
+    assert.deepEqual(events.splice(0), ['late', 'pong']);
+  }
 });

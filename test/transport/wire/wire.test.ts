@@ -23,6 +23,7 @@ import {
   type Encoding,
   parseCount,
   parseRequestId,
+  shortened,
 } from '../../../transport/wire/codec.js';
 
 const text = (from: string) => new TextEncoder().encode(from);
@@ -185,6 +186,10 @@ const answers: readonly (readonly [Operation, Answer])[] = [
       },
     },
   ],
+  ['kv.put', { ok: true, header, truncated: true, lease: -(2n ** 62n) }],
+  ['kv.delete', { ok: true, header, truncated: true, deleted: 0 }],
+  ['kv.txn', { ok: true, header, truncated: true, succeeded: false }],
+  ['kv.put', { ok: false, error: new QuorateError('ResourceExhausted', 'full', false, { refusal: 'overload' }) }],
 ];
 
 for (const encoding of ENCODINGS) {
@@ -286,6 +291,14 @@ test('an error carries its code and text, in the body and for NATS tools in two 
     'Nats-Service-Error': 'etcdserver: key is not provided',
     'Nats-Service-Error-Code': '400',
   });
+});
+
+test('a write whose answer cannot be sent still reports its gist, also if it is shortened twice', () => {
+  const error = errorOf('RequestTooLarge');
+  const result = { op: 'kv.delete', body: { revision: at, deleted: 1, prev_kvs: [kv] } } as const;
+  const short = shortened({ ok: true, header, result }, 'kv.delete', error);
+  assert.deepEqual(short, { ok: true, header, truncated: true, deleted: 1 });
+  assert.deepEqual(shortened(short, 'kv.delete', error), short);
 });
 
 test('an empty body is a request with every default; null is a default too', () => {

@@ -20,7 +20,8 @@ const FAULTS = ['frozen', 'vanished', 'refusing', 'cut off', 'dropped'] as const
 
 interface Simulated extends Server {
   readonly round_trip_ms: number;
-  fault: (typeof FAULTS)[number] | undefined;
+  /** A deaf server greets, but receives nothing. */
+  fault: (typeof FAULTS)[number] | 'deaf' | undefined;
 }
 
 interface Socket {
@@ -46,7 +47,10 @@ class Network {
       tryLast: (server: Server) =>
         (this.#preferred = this.servers[(this.servers.indexOf(server as Simulated) + 1) % 3]),
       others: (own: Server) => Promise.resolve(this.servers.filter((server) => server !== own)),
-      firstToGreet: (own: Server, { signal }: Dial) => this.#firstToGreet(own, this.servers, signal),
+      firstToGreet: (own: Server, { signal }: Dial, which?: string) =>
+        which === 'others'
+          ? this.#firstToGreet(undefined, this.servers.toSpliced(this.servers.indexOf(own as Simulated), 1), signal)
+          : this.#firstToGreet(own, this.servers, signal),
       greetingOf: async (server: Simulated, { signal }: Dial) =>
         (await this.#firstToGreet(server, [], signal)) && {
           info: { server_id: server.name },
@@ -59,6 +63,7 @@ class Network {
     const dial = async (signal: AbortSignal) =>
       this.#logIn(await this.#firstToGreet(this.#preferred, this.servers, signal), signal, true);
     const visit = async (choice: Choice, signal: AbortSignal) => {
+      if ((choice as Simulated).fault === 'deaf') await new Promise(() => undefined);
       if (!('visited' in choice)) return this.#logIn(await this.#firstToGreet(choice, [], signal), signal);
       const left = this.servers.filter((each) => each !== choice.own && !choice.visited.has(each.address));
       const server = await this.#firstToGreet(undefined, left, signal);
@@ -81,7 +86,8 @@ class Network {
   async carry(from: Socket, to: Socket): Promise<void> {
     await this.#wait((from.server.round_trip_ms + to.server.round_trip_ms) / 2);
     const ends = [from, to];
-    while (ends.some((end) => end.server.fault === 'frozen' && this.sockets.has(end))) await this.#wait(100);
+    while (ends.some((end) => ['frozen', 'deaf'].includes(end.server.fault ?? '') && this.sockets.has(end)))
+      await this.#wait(100);
     const isCut = from.server !== to.server && ends.some(({ server }) => server.fault === 'cut off');
     if (isCut || ends.some((end) => end.isDropped || !this.sockets.has(end))) await new Promise(() => undefined);
     to.bytesRead++;
@@ -247,6 +253,31 @@ test('addresses that keep a comparison waiting do not keep a connection at a ser
   await run(5_000);
   assert.ok(connections.some(works));
 });
+
+for (const [name, fault, isSending, leaves] of [
+  ['leaves a server that is silent and does not hear', 'deaf', false, true],
+  ['leaves a server that sends, but does not hear', 'deaf', true, true],
+  ['stays at a server that sends and accepts logins, however late its pong is', 'dropped', true, false],
+] as const) {
+  test(`a connection ${name}`, async () => {
+    const { clock, network, connections, run } = start(1);
+    await run(15_000);
+    const sockets = connections.map(({ nats }) => socketOf(nats));
+    for (const { server } of sockets) network.inflict(server, fault);
+    const sending = { get: () => clock.now_ms(), set: () => undefined };
+    if (isSending) for (const socket of sockets) Object.defineProperty(socket, 'bytesRead', sending);
+    for (let step = 0; step < 100; step++) {
+      for (const connection of connections) connection.suspect();
+      await clock.pass(100);
+    }
+    for (const [at, { nats }] of connections.entries()) {
+      assert.equal(socketOf(nats).server.fault, undefined);
+      assert.equal(socketOf(nats) !== sockets[at], leaves);
+    }
+    await Promise.all(connections.map((connection) => connection.close()));
+    assert.equal(network.sockets.size, 0);
+  });
+}
 
 test('the seeds reach the states in which a server is in doubt', () => {
   for (const state of ['backingOff', 'suspected', 'unserved', 'comparing', 'testing', 'switching'])
