@@ -1,7 +1,7 @@
 /** What becomes of timers, invocations and history in a draft, above all when the machine has changed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AnyStateMachine, createMachine, fromPromise, raise } from 'xstate';
+import { type AnyStateMachine, assign, createMachine, enqueueActions, fromPromise, raise } from 'xstate';
 import type { WorkflowOptions } from '../../../../client/index.js';
 import { chartOf } from '../../../../client/recipes/workflows/chart.js';
 import { Draft } from '../../../../client/recipes/workflows/draft.js';
@@ -56,6 +56,7 @@ const TIMERS: Readonly<Record<string, readonly [object, object, readonly number[
   'that is removed never fires': [after(900, 950), after(950), [START_MS + 950]],
   'that has fired does not fire again': [after(10), after(10), []],
   'that has fired does not fire under a new number': [after(10), after(900), []],
+  'that has fired leaves the next to fire under a new number': [after(10, 900), after(20, 200), [START_MS + 200]],
   'of a raise is left alone': [raising(900), after(200), [FIT_MS + 200, START_MS + 900]],
 };
 
@@ -169,4 +170,36 @@ test('migrate changes the context, and must return both parts at once', () => {
   for (const result of [undefined, { value: {} }, { context: {} }, Promise.resolve({ value: {}, context: {} })]) {
     assert.throws(() => fit(() => result), /migrate must return a value and a context at once/);
   }
+});
+
+test('functions of the program that only have the names of unfit calls are accepted', () => {
+  const spawn = (): number => 0;
+  const respawn = spawn;
+  const own = { spawn, emit: spawn };
+  const entry = [() => spawn() + own.emit(), assign({ wait: () => own.spawn() + respawn() })];
+  assert.deepEqual(started({ entry }).instance.context, { wait: 0 });
+});
+
+test('an unfit action that only shows when it runs is refused then', () => {
+  const entryOf = (name: string, ...given: unknown[]) =>
+    enqueueActions(({ enqueue }) => void Reflect.apply(enqueue[name as 'emit'], null, given));
+  assert.throws(() => started({ entry: entryOf('emit', { type: 'a' }) }), /the machine uses emit/);
+  assert.throws(() => started({ entry: entryOf('spawnChild', 'mail', { id: 'a' }) }), /the machine uses spawnChild/);
+});
+
+test('a raise without a delay is taken once, and sets no timer', () => {
+  const draft = started({ entry: raise({ type: 'ring' }), on: { ring: { actions: assign({ wait: 0 }) } } });
+  assert.deepEqual([draft.instance.context, draft.instance.timers], [{ wait: 0 }, []]);
+});
+
+test("a machine keeps a lower limit on its steps, and the program's own machine is not changed", () => {
+  const limitOf = (machine: AnyStateMachine) => chartOf('w', machine, {}).machine.options.maxIterations;
+  const machine = machineOf({});
+  const { maxIterations } = machine.options;
+  assert.deepEqual([limitOf(machine), limitOf(machineOf({ options: { maxIterations: 5 } }))], [10_000, 5]);
+  assert.equal(machine.options.maxIterations, maxIterations);
+});
+
+test('an input of an invocation that is no JSON is refused', () => {
+  assert.throws(() => started({ invoke: { src: 'mail', input: new Map() } }), /the input of mail cannot be stored/);
 });

@@ -28,12 +28,26 @@ test('what cannot be stored is refused by name, wherever it stands', async (t) =
     [/a child machine/, { invoke: { src: createMachine({}) } }],
     [/onSnapshot/, { invoke: { src: promise, onSnapshot: {} } }],
     [/invokes missing, which/, { invoke: { src: 'missing' } }],
+    [/fromCallback/, { invoke: [{ src: promise }, { src: 'listener' }] }],
+    [/emit/, { entry: { type: 'named' } }],
+    [/emit/, { initial: { target: 'c', actions: 'named' }, states: { c: {} } }],
+    [/uses spawn,/, { entry: assign(({ spawn }) => ({ child: spawn(promise) })) }],
+    [/stopChild/, { entry: xstate.enqueueActions(({ enqueue }) => enqueue.stopChild('a')) }],
+    [/sendTo/, { entry: xstate.enqueueActions(({ enqueue }) => enqueue.sendTo('a', { type: 'b' })) }],
+    [/sendParent/, { entry: xstate.enqueueActions(({ enqueue }) => enqueue.sendParent({ type: 'b' })) }],
+    [/emit/, { entry: xstate.enqueueActions(({ enqueue }) => enqueue.emit({ type: 'b' })) }],
+    [/self.getSnapshot/, { entry: ({ self }: { self: xstate.AnyActorRef }): unknown => self.getSnapshot() }],
   ];
   for (const [message, state] of unfit) {
     const config = { id: 'm', initial: 'a', states: { a: { initial: 'b', states: { b: state } } } };
-    const machine = createMachine(config, { actions: { named: xstate.emit({ type: 'b' }) } });
+    const actors = { listener: xstate.fromCallback(() => undefined) };
+    const machine = createMachine(config, { actions: { named: xstate.emit({ type: 'b' }) }, actors });
     assert.throws(() => createWorkflow(client, 'w', machine), { code: 'InvalidArgument', message }, String(message));
   }
+  const spawning = createMachine({ context: ({ spawn }) => ({ child: spawn(promise) }) });
+  assert.throws(() => createWorkflow(client, 'w', spawning), /the context uses spawn/);
+  assert.throws(() => createWorkflow(client, 'w', promise as never), /it takes a machine/);
+  assert.throws(() => createWorkflow(client, 'w', createMachine({}), { removeAfterMs: -1 }), /removeAfterMs is -1/);
 });
 
 test('an instance that throws is listed and reported with its reason, and only it can be retried', async (t) => {
