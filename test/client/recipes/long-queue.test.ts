@@ -1,7 +1,7 @@
 /** A long queue is read by its front. Its order is that of the revisions, whatever the times in its keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createQueue } from '../../../client/index.js';
+import { type Client, createQueue } from '../../../client/index.js';
 import { toText } from '../../../common/base/bytes.js';
 import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
 import { forSeeds } from '../../support/seeds.js';
@@ -53,3 +53,20 @@ test('items leave in the order in which they came, while the queue grows and shr
     drawSmallBatches(t, chance);
     return play(chance, [0, 3, 40][seed % 3] ?? 0, seed > 6);
   }));
+
+test('the front of a cluster that was replaced is not used', async (t) => {
+  drawSmallBatches(t, createChance(1));
+  const [old, restored] = [modelCluster().client, modelCluster().client];
+  const keyOf = (n: number): string => `q/${String(n).padStart(19, '0')}`;
+  for (let n = 0; n < 20; n++) await old.kv.put(keyOf(n), 'old');
+  for (const n of [99, 1, 2]) await restored.kv.put(keyOf(n), String(n));
+  const client = { ...old };
+  const queue = createQueue(client, 'q');
+  for (let n = 0; n < 2; n++) await queue.dequeue();
+  const get: Client['kv']['get'] = async (key, options) => {
+    const response = await restored.kv.get(key, options);
+    return { ...response, header: { ...response.header, clusterId: 2n } };
+  };
+  client.kv = { ...restored.kv, get };
+  assert.equal(toText(await queue.dequeue()), '99');
+});

@@ -1,12 +1,14 @@
 /** Reader-writer locks, barriers and queues on the model of the store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { shutdownOf } from '../../../client/hidden.js';
 import { createBarrier } from '../../../client/recipes/barrier.js';
 import { createDoubleBarrier } from '../../../client/recipes/double-barrier.js';
 import { createPriorityQueue } from '../../../client/recipes/priority-queue.js';
 import { createQueue } from '../../../client/recipes/queue.js';
 import { createRwMutex } from '../../../client/recipes/locks/rw-mutex.js';
 import { openSession } from '../../../client/recipes/session.js';
+import { errorOf } from '../../../common/api/errors.js';
 import { toText } from '../../../common/base/bytes.js';
 import { errorOfCall, follow } from '../client-of.js';
 import { turn } from '../manual-clock.js';
@@ -162,4 +164,115 @@ test('of two that take the same number in a priority queue one takes the next', 
   await Promise.all(['a', 'b', 'c'].map((item) => queue.enqueue(item, 1)));
   const taken = [await queue.dequeue(), await queue.dequeue(), await queue.dequeue()].map((bytes) => toText(bytes));
   assert.deepEqual(taken.sort(), ['a', 'b', 'c']);
+});
+
+test("a priority is from 0 to 65,535, a value is copied, and etcd's producers are told of each item", async () => {
+  const { client, keys } = modelCluster();
+  const queue = createPriorityQueue(client, 'q');
+  for (const priority of [-1, 0.5, 65_536]) await assert.rejects(queue.enqueue('', priority), /must be a whole number/);
+  const value = Buffer.from('a');
+  const putting = [queue.enqueue('b', 65_535), queue.enqueue(value, 0)];
+  value.fill(0);
+  await Promise.all(putting);
+  assert.deepEqual([await queue.dequeue(), await queue.dequeue()].map(toText), ['a', 'b']);
+  assert.deepEqual(keys().sort(), ['__q/00000', '__q/65535']);
+});
+
+test('[safety] an item gets its place behind those that came after its producer had read', async () => {
+  const cluster = modelCluster();
+  const [queue, rival] = [cluster.client, { ...cluster.client }].map((client) => createPriorityQueue(client, 'q'));
+  assert.ok(queue && rival);
+  cluster.before = async ({ op }) => {
+    if (op !== 'kv.txn') return;
+    cluster.before = undefined;
+    for (const item of 'ab') await rival.enqueue(item, 1);
+    await rival.dequeue();
+  };
+  await queue.enqueue('c', 1);
+  assert.deepEqual([await queue.dequeue(), await queue.dequeue()].map(toText), ['b', 'c']);
+});
+
+test('waits for a barrier and for an item go on in a restored cluster', async () => {
+  const cluster = modelCluster();
+  const [barrier, queue] = [createBarrier(cluster.client, 'b'), createQueue(cluster.client, 'q')];
+  await barrier.hold();
+  cluster.beforeWatch = () => {
+    throw errorOf('ClusterIDMismatch');
+  };
+  const waits = [follow(barrier.wait()), follow(queue.dequeue())];
+  await turn();
+  cluster.beforeWatch = undefined;
+  await cluster.clock.pass(1_000);
+  assert.deepEqual(
+    waits.map(({ state }) => state),
+    ['open', 'open'],
+  );
+  await Promise.all([barrier.release(), queue.enqueue('')]);
+  await turn();
+  assert.deepEqual(
+    waits.map(({ state }) => state),
+    ['ok', 'ok'],
+  );
+});
+
+test('of too many that enter a double barrier at once, the last is refused and leaves no key', async () => {
+  const { client, keys } = modelCluster();
+  const session = await openSession(client);
+  const calls = [1, 2, 3].map(() => follow(createDoubleBarrier(session, '/db', 2).enter()));
+  await turn();
+  assert.deepEqual(
+    calls.map(({ error, state }) => error?.message ?? state),
+    ['ok', 'ok', 'too many clients'],
+  );
+  assert.equal(keys().length, 3);
+});
+
+test('a wait in a double barrier ends with its session and with its client', async () => {
+  for (const end of ['session', 'client']) {
+    const { client } = modelCluster();
+    const session = await openSession(client);
+    const entering = follow(createDoubleBarrier(session, '/db', 2).enter());
+    await turn();
+    if (end === 'session') session.orphan();
+    else void shutdownOf(client).begin();
+    await turn();
+    assert.equal(entering.error?.code, 'Canceled');
+  }
+});
+
+test('[safety] a participant whose key is gone neither passes, nor begins or ends a round', async () => {
+  for (const step of ['passes', 'begins', 'ends']) {
+    const cluster = modelCluster();
+    const { client, keys } = cluster;
+    const session = await openSession(client);
+    const barrier = createDoubleBarrier(session, '/db', step === 'passes' ? 2 : 1);
+    let commits = 0;
+    cluster.before = async ({ op }) => {
+      if (op === 'kv.txn' && ++commits === (step === 'ends' ? 3 : 2)) await cluster.expireUnheard(session.lease);
+    };
+    const call = follow(barrier.enter().then(() => barrier.leave()));
+    await turn();
+    if (step === 'passes') {
+      await cluster.expireUnheard(session.lease);
+      await client.kv.put('/db/ready', '');
+      await turn();
+    }
+    assert.deepEqual(
+      [call.error?.message, keys()],
+      [step === 'ends' ? undefined : 'mutex: session is expired', step === 'begins' ? [] : ['/db/ready']],
+    );
+  }
+});
+
+test('[safety] a participant that enters again waits until its first key is withdrawn', async () => {
+  const cluster = modelCluster();
+  const barrier = createDoubleBarrier(await openSession(cluster.client), '/db', 2);
+  const again = follow(barrier.enter({ timeoutMs: 100 }).catch(() => barrier.enter()));
+  await turn();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  cluster.before = () => ((cluster.before = undefined), promise);
+  await cluster.clock.pass(100);
+  resolve();
+  await turn();
+  assert.deepEqual([again.state, cluster.keys().length], ['open', 1]);
 });

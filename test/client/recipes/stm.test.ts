@@ -1,11 +1,14 @@
 /** Software transactional memory on the model of the store: what each level promises, and what it does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { HIDDEN, hiddenOf } from '../../../client/hidden.js';
 import { transact } from '../../../client/recipes/stm.js';
-import type { Isolation, Stm } from '../../../client/recipes/stm-run.js';
+import { type Isolation, scopeOfStm, type Stm } from '../../../client/recipes/stm-run.js';
+import { compare } from '../../../client/txn.js';
 import type { Client } from '../../../client/types.js';
-import { toText } from '../../../common/base/bytes.js';
-import { errorOfCall } from '../client-of.js';
+import { errorOf } from '../../../common/api/errors.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
+import { errorOfCall, follow } from '../client-of.js';
 import { modelCluster } from '../model-client.js';
 
 const numberAt = async (stm: Stm, key: string) => Number(toText((await stm.get(key)) ?? new Uint8Array()));
@@ -252,3 +255,96 @@ for (const isolation of ['serializableSnapshot', 'serializable', 'repeatableRead
     assert.equal(await valueOf(client, 'a'), '12');
   });
 }
+
+test('[safety] a read key that appears, goes or comes back is a conflict, as is a newer key to delete', async () => {
+  const use = async (stm: Stm): Promise<void> => {
+    await Promise.all([stm.get('a'), stm.revision('missing')]);
+    stm.delete('b');
+  };
+  const changes: readonly ((client: Client) => unknown)[] = [
+    ({ kv }) => kv.put('missing', ''),
+    ({ kv }) => kv.delete('a'),
+    ({ kv }) => kv.delete('a').then(() => kv.put('a', '1')),
+    ({ kv }) => kv.put('b', '1'),
+  ];
+  for (const change of changes) assert.equal((await disturbed('serializableSnapshot', use, change)).runs, 2);
+});
+
+test('[safety] which reads see a write that comes after a prefetch, depends on the level', async () => {
+  const seen = [];
+  for (const isolation of all) {
+    const { client } = modelCluster();
+    const runs: number[][] = [];
+    const apply = async (stm: Stm): Promise<void> => {
+      if (runs.length === 0) for (const key of 'ab') await client.kv.put(key, '2');
+      runs.push([await numberAt(stm, 'a'), await numberAt(stm, 'b'), await numberAt(stm, 'a')]);
+    };
+    await transact(client, apply, { isolation, prefetch: ['a'] });
+    seen.push(runs[0]?.join(''));
+  }
+  assert.deepEqual(seen, ['000', '000', '020', '022']);
+});
+
+test('[safety] reads of two keys that begin together are of one revision', async () => {
+  const { client } = modelCluster();
+  let gets = 0;
+  const get: Client['kv']['get'] = async (key, options) => {
+    if (++gets === 2) await Promise.all([client.kv.put('a', '2'), client.kv.put('b', '2')]);
+    return client.kv.get(key, options);
+  };
+  const apply = async (stm: Stm) =>
+    assert.equal(new Set(await Promise.all([numberAt(stm, 'a'), numberAt(stm, 'b')])).size, 1);
+  await transact({ ...client, kv: { ...client.kv, get } }, apply);
+});
+
+test('[safety] at each level a true guard lets a conflict run again, and a false guard writes nothing', async () => {
+  for (const isolation of all) {
+    const { client } = modelCluster();
+    let runs = 0;
+    const apply = async (stm: Stm): Promise<void> => {
+      stm.put('a', String((await numberAt(stm, 'b')) + 1));
+      if (runs++ === 0) await client.kv.put('b', '0');
+    };
+    const refused = transact(client, apply, { isolation, guard: compare.version('lock').equals(1) });
+    await assert.rejects(refused, /guard of transact is false/);
+    assert.deepEqual([runs, await valueOf(client, 'a')], [1, undefined]);
+    runs = 0;
+    await transact(client, apply, { isolation, guard: compare.version('lock').equals(0) });
+    assert.deepEqual([runs, await valueOf(client, 'a')], [isolation === 'readCommitted' ? 1 : 2, '1']);
+  }
+});
+
+test('[safety] a commit whose outcome is unknown is not repeated', async () => {
+  const cluster = modelCluster();
+  cluster.after = ({ op }) => {
+    if (op === 'kv.txn') throw errorOf('Timeout', true);
+  };
+  const call = follow(transact(cluster.client, (stm) => stm.put('a', '')));
+  await cluster.clock.pass(1_000);
+  assert.deepEqual([call.error?.maybe_applied, (await cluster.client.kv.get('a')).kvs[0]?.version], [true, 1]);
+});
+
+test('a read that nobody awaits, and that arrives during a commit, does not disturb the next run', async () => {
+  const cluster = modelCluster();
+  const { client } = cluster;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  let runs = 0;
+  await transact(client, async (stm) => {
+    await stm.get('a');
+    if (runs++ > 0) return;
+    await client.kv.put('a', '');
+    cluster.before = ({ op }) => (op === 'kv.range' ? promise : (resolve(), cluster.clock.pass(0)));
+    void stm.get('late');
+  });
+  assert.equal(runs, 2);
+});
+
+test('[safety] a recipe joins only a real transaction of its own namespace that checks its reads', async () => {
+  const { client } = modelCluster();
+  const inside = { ...client, [HIDDEN]: { ...hiddenOf(client), prefix: fromText('n/') } };
+  const join = (of: Client, isolation: Isolation) => transact(client, (stm) => void scopeOfStm(stm, of), { isolation });
+  for (const isolation of checking) await join({ ...client }, isolation);
+  await assert.rejects(join(client, 'readCommitted'), /needs a stronger one/);
+  await assert.rejects(join(inside, 'serializable'), /from another namespace/);
+  assert.throws(() => scopeOfStm({} as Stm, client), /must be the argument that transact has passed/);
+});
