@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { redacted } from '../../common/text/secrets.js';
 import { commandLineOf } from '../../server/process/process-control.js';
 import { freePorts } from '../process/support/ports.js';
 import { temporaryDirectory } from '../support/directories.js';
@@ -12,12 +11,6 @@ import { inTime } from '../support/until.js';
 
 const SECRET = 'hunter2';
 const paths = { quorate: quoratePath, quoratectl: quoratectlPath, etcd: `${quoratePath}-etcd` };
-
-test('an error keeps no password that has slipped into another value', () => {
-  const texts = ['invalid argument "--user=root:S3CRET" for "-w"', 'nats://u:1S3CRET', 'nats://h:4222,nats://g:4222/'];
-  const shown = ['invalid argument "--user=root:***" for "-w"', 'nats://u:***', 'nats://h:4222,nats://g:4222/'];
-  assert.deepEqual(texts.map(redacted), shown);
-});
 
 test('a program has hidden its secrets by the time that it connects', async (t) => {
   const commands = [

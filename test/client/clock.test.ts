@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import os from 'node:os';
 import { test } from 'node:test';
 import { clientClock, countingSleep } from '../../client/clock.js';
+import { partsOn } from '../../client/hidden.js';
 import { realClock } from '../../server/system/clock.js';
 import { withAnyDelay } from '../../common/base/clock.js';
-import { manualClock, turn } from './manual-clock.js';
+import { manualClock, sameChance, turn } from './manual-clock.js';
 
 const day_ms = 24 * 3_600_000;
 
@@ -96,6 +97,8 @@ test(
     assert.equal(after(0, day_ms), 1_000, 'set forward');
     assert.equal(after(0, -day_ms), 1_000, 'set back');
     assert.equal(after(30_000, -day_ms), 31_000, 'suspended and set back');
+    assert.equal(after(0, day_ms), 1_000, 'no suspension counts twice');
+
     const real_ms = time.monotonic_ms;
     const before_ms = now_ms();
     time.monotonic_ms = 0;
@@ -114,4 +117,14 @@ test('a clock that was loaded under mocked timers works after they are restored'
   loaded.clientClock.soon(run);
   await turn();
   assert.equal(run.mock.callCount(), 1);
+});
+
+test('the clients of one clock never give the same timestamp twice, nor an earlier one', () => {
+  let wall_ms = 7.5;
+  const clock = { ...manualClock(), wall_ms: () => wall_ms };
+  const stamps = [7.5, 7.5, 3, 8].map((now_ms) => {
+    wall_ms = now_ms;
+    return partsOn(clock, sameChance).nextTimestamp();
+  });
+  assert.deepEqual(stamps, [7_000_000n, 7_000_001n, 7_000_002n, 8_000_000n]);
 });

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
 import { Stalls } from '../../client/connection/stalls.js';
 import { closedClient } from '../../client/connection/errors.js';
+import { withHidden } from '../../client/hidden.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -227,4 +228,13 @@ async function keepUnderFaults(seed: number): Promise<void> {
 
 test('[safety] whatever befalls the others, a lease is alive exactly as long as its last renewal allows', async () => {
   for (let seed = 1; seed <= 6; seed++) await keepUnderFaults(seed);
+});
+
+test('[safety] a TTL that began before the call counts from then', async () => {
+  const { clock, keeper } = keeperOf(() => new Promise(() => undefined));
+  const kept = keeper.keep(1n, withHidden({ ttlMs: 3_000 }, { since_ms: clock.now_ms() - 900 }));
+  await clock.pass(2_000);
+  assert.ok(kept.alive);
+  await clock.pass(100);
+  assert.ok(!kept.alive);
 });

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
-import { compare, keyExists, keyMissing, op } from '../../client/txn.js';
+import { anchored, compare, keyExists, keyMissing, op } from '../../client/txn.js';
 import type { TxnBuilder } from '../../client/types.js';
+import { gistOf } from '../../common/api/gist.js';
 import { benchOf, errorOfCall } from './client-of.js';
+import { okAnswer } from './scripted-link.js';
 
 const text = (bytes: Uint8Array): string => new TextDecoder('latin1').decode(bytes);
 
@@ -150,4 +152,43 @@ test('bad arguments reject the call, with what would be right', async () => {
     assert.deepEqual([error.code, error.maybe_applied], ['InvalidArgument', false]);
   }
   assert.deepEqual(await sent(), []);
+});
+
+test('[safety] an anchored comparison keeps its namespace, with its range, in the transaction of another', async () => {
+  const { client, sent } = await benchOf();
+  const guard = anchored(keyExists('k'), Buffer.from('a/'));
+  const comparisons = [guard, guard.withRange('m'), guard.withRange('\0'), guard.withPrefix()];
+  const atRoot = anchored(keyExists('k'), new Uint8Array()).withRange('\0');
+  const call = client
+    .namespace('b/')
+    .kv.txn()
+    .if(...comparisons, atRoot, keyExists('k').withRange('m'))
+    .commit();
+  const [message] = await sent();
+  const request = message?.requests[0]?.request;
+  assert.ok(request?.op === 'kv.txn');
+  assert.deepEqual(
+    request.body.compare.map(({ key, range_end }) => `${text(key)}..${text(range_end)}`),
+    ['a/k..', 'a/k..a/m', 'a/k..a0', 'a/k..a/l', 'k..\0', 'b/k..b/m'],
+  );
+  message?.answerAll();
+  await call;
+});
+
+test('a write whose result is no longer kept says what is known of it', async () => {
+  const { client, link } = await benchOf();
+  for (const [result, end] of [
+    [{ succeeded: true }, /comparisons held$/],
+    [{ succeeded: false }, /comparisons failed$/],
+    [{ deleted: 0 }, /deleted keys: 0$/],
+    [{ lease: 7n }, /the new lease is 7$/],
+    [{ lease: 0n }, /no longer kept$/],
+  ] as const) {
+    link.onSent = (message) =>
+      message.answerAll((request) => {
+        const answer = okAnswer(request);
+        return answer.ok ? { ok: true, header: answer.header, truncated: true, ...gistOf(result) } : answer;
+      });
+    await assert.rejects(client.kv.delete('k'), { maybe_applied: true, message: end });
+  }
 });

@@ -114,6 +114,8 @@ describe('versions', () => {
       ['readIndex', { id: 5 }, '940c', '05'],
       ['readIndexResponse', { id: 5, index: 6 }, '950d', '0506'],
       ['timeoutNow', {}, '930e', ''],
+      ['logEnd', { boot: 5 }, '940f', '05'],
+      ['logEndResponse', { boot: 5, lastLog: { index: 6, term: 7 }, isLeader: true }, '9610', '05920607c3'],
     ] as const) {
       const message = { type, from: 1n, term: 2, ...fields } as PeerMessage;
       assert.equal(encodePeerMessages([message]).toHex(), `920191${head}cf000000000000000102${rest}`, type);

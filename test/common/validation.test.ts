@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TxnOperation, TxnRequest } from '../../common/api/store-types.js';
 import { type ErrorName, errors } from '../../common/api/errors.js';
-import { isSerializable, isReadOnly } from '../../common/api/transactions.js';
+import { isSerializable, isReadOnly, isWide } from '../../common/api/transactions.js';
 import { validate } from '../../common/operations/registry.js';
+import { decodeRequest } from '../../transport/wire/codec.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest, txnRequest } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
 
@@ -95,6 +96,27 @@ test('B-17: read-only transactions, and which of them may be local', () => {
   assert.equal(isSerializable(txnRequest([], [local], [local])), true);
   assert.equal(isSerializable(txnRequest([], [local], [remote])), false);
   assert.equal(isSerializable(txnRequest([compare('a', 'version', 'equal')], [])), false);
+});
+
+test('only an empty transaction as the last operation marks a transaction as wide', () => {
+  const comparing = { txn: txnRequest([compare('a', 'version', 'equal')], []) };
+  const lasts = [nested([]), put('b'), nested([put('b')]), nested([], [put('b')]), comparing];
+  assert.deepEqual(
+    lasts.map((last) => isWide(nested([put('a'), last]))),
+    [true, false, false, false, false],
+  );
+  assert.deepEqual([nested([nested([]), put('a')]), nested([]), put('a')].filter(isWide), []);
+});
+
+test("[safety] a put's TTL of 0 or less is refused, unless it only fills the field beside a lease", () => {
+  const ttlOf = (fields: object): unknown => {
+    const { request } = decodeRequest('kv.put', Buffer.from(JSON.stringify({ key: 'k', ...fields })));
+    return request.op === 'kv.put' && request.body.ttl_ms;
+  };
+  for (const fields of [{ ttl: 0 }, { ttl_ms: 0 }, { ttl: -1 }, { ttl_ms: -1 }, { ttl: 0, lease: '0' }])
+    assert.throws(() => ttlOf(fields), /it must be above 0/);
+  const accepted = [{}, { ttl: null }, { ttl: 0, lease: '7' }, { ttl_ms: 0, ignore_lease: true }, { ttl_ms: 1 }];
+  assert.deepEqual(accepted.map(ttlOf), [0, 0, 0, 0, 1]);
 });
 
 /** B-12 as etcd words it, in quadratic time: the keys that a list writes, or null for a duplicate. */

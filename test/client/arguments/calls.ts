@@ -251,3 +251,22 @@ export const NO_ROW: Readonly<Record<string, string>> = {
   'ClientLink.': 'a port, which only our simulations provide',
   'StreamHandlers.': 'a part of that port',
 };
+
+export const required = (given: unknown): unknown => (given instanceof Options ? given.required : given);
+
+export interface Outcome {
+  result?: unknown;
+  error?: unknown;
+}
+
+/** What has come of the call so far. A generator throws when it is read. */
+export function start([call]: Prepared, given: readonly unknown[]): Outcome {
+  const outcome: Outcome = {};
+  const run = async (): Promise<void> => {
+    const result = (await call(...(given as never[]))) as Partial<AsyncIterator<unknown>> | undefined;
+    if (typeof result?.next === 'function') await result.next();
+    outcome.result = result;
+  };
+  run().catch((error: unknown) => (outcome.error = error));
+  return outcome;
+}

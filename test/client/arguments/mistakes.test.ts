@@ -160,6 +160,15 @@ test('null stands for no options in every call', async () => {
   assert.deepEqual(failures, []);
 });
 
+test('an option that is null has its default, and the shortest TTL is granted', async () => {
+  const none = untyped(null);
+  await using view = await quorate.openView(client, 'w/', { maxKeys: none, signal: none, as: none });
+  await view.reached(await kv.put('w/null', 'text'), { timeoutMs: none, signal: none });
+  assert.equal(view.get('w/null'), 'text');
+  await client.watch('k', { signal: none }).cancel();
+  lease.keepAlive((await lease.grant(100)).id, { ttlMs: none, signal: none }).stop();
+});
+
 const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/the value is number.*client\.json/, () => kv.put('refused', untyped(1))],
   [/the value is object.*client\.json/, () => quorate.op.put('refused', untyped({}))],
@@ -174,6 +183,18 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/sortOrder of kv.get is "desc".*did you mean descend/, () => kv.get('k', { sortOrder: untyped('desc') })],
   [/given a bigint in place of its options.* lease,/, () => kv.put('refused', 'v', untyped(session.lease))],
   [/for 30 seconds, pass 30000/, () => lease.grant(30)],
+  [/at least 100 ms/, () => lease.grant(99)],
+  [/the TTL is 0/, () => kv.put('refused', 'v', { ttlMs: 0 })],
+  [/the name given to createQueue is NaN/, () => quorate.createQueue(client, untyped(NaN))],
+  [/client of 0.11.0/, () => quorate.createQueue({ ...client, [Symbol.for('quorate.clock')]: {} }, 'q')],
+  [/no option "constructor"/, () => kv.get('k', untyped({ constructor: 1 }))],
+  [/no option "ttl"/, () => kv.put('refused', 'v', untyped(Object.create({ ttl: 1 })))],
+  [/tls has no option "cafile"/, () => quorate.connect({ user: 'alone', tls: untyped({ cafile: 'ca.pem' }) })],
+  [/userPassword has a lone surrogate/, () => cluster.client({ username: 'a', userPassword: '\ud83d' })],
+  [/a peer URL is a number/, () => client.cluster.memberUpdate('n1', [untyped(1)])],
+  [/a filter of watch is "puts"/, () => client.watch('k', { filters: [untyped('puts')] })],
+  [/range of watch has no option "prefx"/, () => client.watch('k', { ranges: [untyped({ key: 'l', prefx: true })] })],
+  [/maxKeys is 0/, () => quorate.openView(client, 'v/', { maxKeys: 0 })],
   [/lease is undefined/, () => lease.revoke(untyped(undefined))],
   [/lease is undefined/, () => quorate.compare.lease('k').equals(untyped(undefined))],
   [

@@ -5,7 +5,7 @@ import { causedBy, OutdatedUsersError } from '../../../client/connection/errors.
 import { Lines } from '../../../client/connection/send/ordered-writes.js';
 import { repeat } from '../../../client/connection/send/repeat.js';
 import type { ConnectionState } from '../../../client/connection/state.js';
-import type { Patience } from '../../../client/hidden.js';
+import { HIDDEN, type HiddenOptions, type Patience } from '../../../client/hidden.js';
 import { errorOf, limitError, overloadError, type QuorateError } from '../../../common/api/errors.js';
 import { only } from '../../model/replace.js';
 import { follow } from '../client-of.js';
@@ -28,15 +28,17 @@ function stage() {
   const clock = manualClock();
   const history = { generation: 0, objection: undefined as QuorateError | undefined };
   const state = only<ConnectionState>({ clock, lines: new Lines(clock), history: history as never });
+  const groups: unknown[] = [];
   /** A request that fails so often, and then succeeds. */
   const begin = (patience: Patience, error: Error, failures = 1) => {
     const sent_ms: number[] = [];
-    const send = async (): Promise<void> => {
+    const send = async (options: HiddenOptions): Promise<void> => {
+      groups.push(options[HIDDEN]?.group);
       if (sent_ms.push(clock.now_ms()) <= failures) throw error;
     };
     return { sent_ms, outcome: follow(repeat(state, patience, {}, send)) };
   };
-  return { clock, history, begin };
+  return { clock, history, groups, begin };
 }
 
 const ROWS: Readonly<Record<string, readonly [Patience, readonly (keyof typeof FAILURES)[]]>> = {
@@ -111,4 +113,16 @@ test('a write that gives up in its line is never sent, and holds up no other', a
   await clock.pass(10_000);
   assert.deepEqual([aborted.outcome.error?.code, aborted.sent_ms, late.sent_ms], ['Canceled', [], []]);
   assert.deepEqual([last.outcome.state, last.sent_ms], ['ok', first.sent_ms.slice(-1)]);
+});
+
+test('no later write joins a group that a member rejects, and a limit of 0 makes none wait', async () => {
+  for (const error of [FAILURES.neverAllowed, causedBy(errorOf('Timeout', true), overRate)]) {
+    const { clock, groups, begin } = stage();
+    // It pauses after its failure, and so keeps the line.
+    begin({ outlastsOutages: true, line: 'line' }, FAILURES.noLeader);
+    begin({ outlastsOutages: false, line: 'line' }, error);
+    await clock.pass(0);
+    begin({ outlastsOutages: false, line: 'line' }, error, 0);
+    assert.deepEqual([groups.length, groups[0] === groups[1], groups[1] === groups[2]], [3, true, false]);
+  }
 });

@@ -1,13 +1,14 @@
 /** A new cluster has the name of the one that a client talked to: what the old one had ends, new work goes on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { errorOf } from '../../../common/api/errors.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import type { Answer, Request } from '../../../transport/ports/client-api.js';
-import { headerNames } from '../../../transport/wire/codec.js';
-import { benchOf, errorOfCall, follow } from '../client-of.js';
-import { turn } from '../manual-clock.js';
-import { okAnswer, type Sent } from '../scripted-link.js';
+import { encodeError, headerNames } from '../../../transport/wire/codec.js';
+import { benchOf, clientOver, errorOfCall, follow } from '../client-of.js';
+import { manualClock, sameChance, turn } from '../manual-clock.js';
+import { okAnswer, scriptedLink, type Sent } from '../scripted-link.js';
 import { putAt } from '../watch/model-member.js';
 
 const MISMATCH = 'etcdserver: cluster ID mismatch';
@@ -26,6 +27,12 @@ function actAsNext(message: Sent): void {
   if (clusterOf(message) === undefined || clusterOf(message) === String(NEXT)) message.answerAll(answerOfNext);
   else message.refuse('ClusterIDMismatch');
 }
+
+/** As a cluster does that has the name, and this `successorAt`. */
+const actingAt = (successorAt: number) => (message: Sent) => {
+  if (clusterOf(message) !== String(0xc0ffee)) actAsNext(message);
+  else message.refuse('ClusterIDMismatch', { [headerNames.successorAt]: String(successorAt) });
+};
 
 test('[safety] when the cluster is replaced, open calls fail, and only new calls go to the new cluster', async () => {
   const { client, link, clock } = await benchOf();
@@ -81,10 +88,7 @@ for (const [successorAt, objection] of [
 ] as const) {
   test(`[safety] a successor at revision ${successorAt} is ${objection ? 'refused' : 'followed'}`, async () => {
     const { client, link, clock } = await benchOf();
-    link.onSent = (message) => {
-      if (clusterOf(message) !== String(0xc0ffee)) actAsNext(message);
-      else message.refuse('ClusterIDMismatch', { [headerNames.successorAt]: String(successorAt) });
-    };
+    link.onSent = actingAt(successorAt);
     const put = async () => {
       const outcome = follow(client.kv.put('k', '', { timeoutMs: 60_000 }));
       await clock.pass(3_500);
@@ -117,5 +121,53 @@ test('a cluster that is only without a leader for a while is kept', async () => 
   await clock.pass(2_600);
   assert.equal((await later).message, MISMATCH);
   assert.ok(link.sent.every((message) => clusterOf(message) === String(0xc0ffee)));
+  await client.close();
+});
+
+test('a client that has refused a new cluster says why, and follows a restore that comes later', async () => {
+  const { client, link, clock } = await benchOf();
+  link.onSent = actingAt(0);
+  const short = follow(client.kv.get('k', { timeoutMs: 1_000 }));
+  follow(client.kv.get('k'));
+  await clock.pass(3_500);
+  assert.match(String(short.error?.cause), /a new cluster has taken this name/);
+  link.onSent = (message) => void clock.setTimeout(() => message.answerAll(), 100);
+  const own = follow(client.kv.get('k'));
+  await clock.pass(1_000);
+  assert.equal(own.state, 'ok', 'earlier rejections fail no later call');
+  link.onSent = actingAt(0);
+  follow(client.kv.get('k'));
+  await clock.pass(1_000);
+  link.onSent = actingAt(9);
+  await clock.pass(3_000);
+  assert.equal((await client.kv.get('k')).header.clusterId, NEXT);
+  await client.close();
+});
+
+test('[safety] a client that only watches does not follow a new cluster either', async () => {
+  const { client, link, clock } = await benchOf();
+  link.stream = (subject, _body, _headers, handlers) => {
+    const { body, headers } = encodeError(errorOf('ClusterIDMismatch'), 'msgpack');
+    const refusal = { subject, body, headers: new Map([...headers, [headerNames.successorAt, '0']]) };
+    clock.setTimeout(() => handlers.message(refusal), 1);
+    return { close: () => undefined };
+  };
+  const created = follow(client.watch('k').created);
+  await clock.pass(5_000);
+  assert.match(String(created.error?.cause), /a new cluster has taken this name/);
+  await client.close();
+});
+
+test('a connection that only observes follows any cluster of its name', async () => {
+  const [link, clock] = [scriptedLink(), manualClock()];
+  const options = { link, clock, random: sameChance };
+  const client = await clientOver(options, () => assert.fail(), { followsAnyHistory: true });
+  link.onSent = (message) => message.answerAll();
+  await client.kv.get('k');
+  link.onSent = actingAt(0);
+  await Promise.all([errorOfCall(client.kv.get('k')), clock.pass(3_500)]);
+  const next = follow(client.kv.get('k'));
+  await clock.pass(100);
+  assert.equal(next.value?.header.clusterId, NEXT);
   await client.close();
 });

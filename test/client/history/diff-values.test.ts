@@ -22,6 +22,8 @@ const jsonCases: readonly (readonly [name: string, before: string, after: string
   ['formatting', '{"a":"é","b":[]}', ' {\r\n\t"b": [ ], "\\u0061": "\\u00e9"}\n'],
   ['white space in strings', '["\\" ]"]', '["\\"]"]', '.[0] "\\" ]" "\\"]"'],
   ['an insertion and a removal', '[1,{"a":2},3]', '[0,1,{"a":2}]', '.[0] - 0', '.[2] 3 -'],
+  ['punctuation in strings', '{"a:b":"\\\\","c":"\\":"}', '{"a:b":"\\\\","c":":"}', '.c "\\":" ":"'],
+  ['a whole object', '[]', '[{"a": [1, "\\u0062"], "b": {}}]', '.[0] - {"a":[1,"\\u0062"],"b":{}}'],
   ['another type', '{}', '[]', '. {} []'],
 ];
 for (const [name, before, after, ...changes] of jsonCases) {

@@ -144,3 +144,19 @@ test('no two watchers share bytes', async () => {
   await cluster.until(() => seen.length === 100);
   assert.deepEqual(new Set(seen), new Set(['kv']));
 });
+
+test('options count as they were at the call', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  const [options, filters] = [{ lease: (await client.lease.grant(60_000)).id }, ['nodelete' as const]];
+  const { lease } = options;
+  const seen: string[] = [];
+  const watcher = client.watch('k', { filters, startRevision: 1 }).on('delete', ({ type }) => seen.push(type));
+  const writing = client.json(slowSchema).put('k', 1, options);
+  options.lease = 0n;
+  filters.length = 0;
+  await Promise.all([writing, watcher.created]);
+  const { prevKvs } = await client.kv.delete('k', { prevKv: true });
+  await cluster.settle();
+  assert.deepEqual([prevKvs[0]?.lease, seen], [lease, []]);
+});

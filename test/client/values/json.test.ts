@@ -72,6 +72,7 @@ test('an integer keeps its digits, and a number that a program has stored stays 
   }
   const numbers = [2 ** 53, 2 ** 60, -1e20, 1e21, 1.7e18 + 1e6, 0.1 + 0.2, 1234567890123456.5];
   assert.deepEqual(parse(stringify(numbers)), numbers);
+  assert.deepEqual(parse('[ 9007199254740993, 1.00000000000000000, 1e2]'), [9007199254740993n, 1, 100]);
 });
 
 async function runTask(client: quorate.Client, input: unknown, output: unknown): Promise<quorate.Task> {
@@ -122,3 +123,11 @@ for (const [place, roundTrip] of Object.entries(PLACES)) {
     assert.doesNotMatch(JSON.stringify(await client.text.list('lost/')), /\\"lossy\\":/);
   });
 }
+
+test('a schema checks a large integer as readers will get it', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const seen: unknown[] = [];
+  const validate = (value: unknown) => (seen.push(value), { value });
+  await (await cluster.client()).json({ '~standard': { validate } }).put('k', 2n ** 53n + 1n);
+  assert.deepEqual(seen, [2n ** 53n + 1n]);
+});

@@ -106,6 +106,7 @@ test('past a bound a view does not open, or keeps its last whole state until the
     await cluster.until(() => !view.stale);
     await view.reached(fits);
     assert.deepEqual(Object.fromEntries(view), { a: 'over', b: '1234', c: 'over' });
+    await assert.rejects(view.reached(1e9, { timeoutMs: 50 }), { code: 'DeadlineExceeded' });
   }
 });
 
@@ -146,6 +147,9 @@ test('a view logs the first of its invalid values, and refuses a listener that i
   assert.deepEqual([view.get('a'), view.invalid.has('a')], [1, true], 'it keeps the last valid value');
   await view.reached(await client.kv.delete('a'));
   assert.equal(view.has('a'), false);
+  await cluster.advance('1m');
+  await view.reached(await client.kv.put('d', '{'));
+  assert.equal(log.mock.callCount(), 2, 'it logs again after a while');
   assert.throws(() => view.onChange(undefined as never), /the listener of a view is undefined; it must be a function/);
 });
 

@@ -6,13 +6,14 @@ import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import { toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
+import type { Position } from '../../../common/operations/timeline.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
 import { LinkError } from '../../../transport/ports/link.js';
-import { headerNames } from '../../../transport/wire/codec.js';
+import { encodeAnswer, headerNames } from '../../../transport/wire/codec.js';
 import { beginTimeline, bytesOf, compact, Driver, put, remove, type Step } from '../../store/kv-steps.js';
-import { benchOf } from '../client-of.js';
+import { benchOf, follow } from '../client-of.js';
 import { noAnswer, okAnswer, type Sent } from '../scripted-link.js';
 import { memoryStore } from '../../support/memory-store.js';
 
@@ -323,4 +324,79 @@ test('a result that waits for the check is not asked for again', async (t) => {
   const [value] = await Promise.all([client.text.get('f/b'), clock.pass(1_000)]);
   assert.equal(value, 'later');
   assert.deepEqual(cluster.asked, ['kv.range', 'kv.timeline']);
+});
+
+test('[safety] once the history is known to be lost, leases end, and no write is sent', async (t) => {
+  const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter(PUT_BACK);
+  const answer = link.onSent;
+  link.onSent = (message) => {
+    if (message.requests.every(({ request }) => /range|timeline/.test(request.op))) answer?.(message);
+  };
+  const open = follow(client.kv.put('f/a', 'open', { timeoutMs: 60_000 }));
+  await clock.pass(1);
+  const lost = follow(client.lease.keepAlive(7n, { ttlMs: 60_000 }).lost);
+  await clock.pass(1);
+  follow(client.kv.get('z', { serializable: true }));
+  await clock.pass(500);
+  assert.deepEqual([open.error?.message, open.error?.maybe_applied, lost.value?.message], [MISMATCH, true, MISMATCH]);
+  link.onSent = answer;
+  cluster.asked = [];
+  const later = follow(client.kv.put('f/a', 'later'));
+  await clock.pass(0);
+  assert.equal(later.state, 'open', "a caller's loop does not spin");
+  await clock.pass(1_000);
+  assert.deepEqual([later.error?.message, later.error?.maybe_applied], [MISMATCH, false]);
+  assert.ok(!cluster.asked.includes('kv.put'));
+});
+
+test('[safety] a shorter log does not excuse a history that has lost revisions', async (t) => {
+  const { client, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter(PUT_BACK);
+  cluster.index = 1;
+  for (const _ of [1, 2])
+    await Promise.all([assert.rejects(client.text.get('f/a'), { message: MISMATCH }), clock.pass(1_000)]);
+});
+
+test('[safety] a serializable read with a lower revision waits for the check', async (t) => {
+  const { client, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter([...COPIED, beginTimeline(3), put('z')]);
+  const read = follow(client.text.get('f/a', { serializable: true }));
+  await clock.pass(1_000);
+  assert.equal(read.error?.message, MISMATCH);
+});
+
+test('after an election, a check that gets no response holds up a result only briefly', async (t) => {
+  const { client, link, clock, cluster } = await clusterAfter(t, SEEN);
+  await Promise.all([client.text.get('f/a'), clock.pass(100)]);
+  cluster.kv = await storeAfter(ELECTED);
+  const answer = link.onSent;
+  link.onSent = (message) => {
+    if (message.requests.some(({ request }) => request.op === 'kv.range')) answer?.(message);
+  };
+  const read = follow(client.text.get('f/b'));
+  await clock.pass(1_000);
+  assert.equal(read.value, 'later');
+});
+
+test('a question on the watch subject that a frozen member has got does not hold up the next', async (t) => {
+  const { link, clock, cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  link.onSent = undefined;
+  const { request } = link;
+  let questions = 0;
+  link.request = async (subject, body, headers, timeout_ms) => {
+    const asked = headers.get(headerNames.timeline);
+    if (asked === undefined) return request(subject, body, headers, timeout_ms);
+    if (++questions === 1) return new Promise(() => undefined);
+    const answer = await answerFrom(cluster, { op: 'kv.timeline', body: JSON.parse(asked) as Position });
+    return { ...encodeAnswer(answer, 'msgpack'), subject };
+  };
+  await resumeAfter(ELECTED);
+  await heartbeat();
+  await clock.pass(1_000);
+  assert.deepEqual([seen, questions], [['later'], 2]);
 });

@@ -47,15 +47,6 @@ test('with waitForNatsMs, connect waits for a NATS server that starts later', as
   await use(connect(address, { waitForNatsMs: Infinity, ignoreAnnouncedServers: true }));
 });
 
-test('waitForNatsMs ends, does not wait out a refusal, and must be a time', async (t) => {
-  const server = await withNatsServer(t, { config: 'authorization { token: right }' });
-  await assert.rejects(connect(server.url, { token: 'wrong', waitForNatsMs: Infinity }), { code: 'Unauthenticated' });
-  await server.stop();
-  await assert.rejects(connect(server.url, { waitForNatsMs: 100 }), { constructor: ConnectError, code: 'Unavailable' });
-  for (const waitForNatsMs of [-1, NaN])
-    await assert.rejects(connect(url, { waitForNatsMs }), { code: 'InvalidArgument', message: /waitForNatsMs/ });
-});
-
 test('a dial that times out while the program blocks its event loop says so', async (t) => {
   const { server, address } = await withListener(t);
   server.once('connection', () => blockThread(6_000));
