@@ -66,7 +66,7 @@ class Requests implements Actor<RequestsMessage> {
         return rounds.schedule();
       case 'applied':
         rounds.writesApplied(message.index);
-        writes.applied(message.entries, message.committed_ms);
+        writes.applied(message.index, message.entries, message.committed_ms);
         reads.advanceTo(message.index);
         parts.context.ports.requestQueue.resume();
         return rounds.schedule();

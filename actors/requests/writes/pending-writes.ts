@@ -1,6 +1,6 @@
 /**
  * The writes that have no outcome yet. Each goes through three stages: it is gathered for the next round, proposed to
- * Raft, and appended to the log at an index. It ends when the entry at that index is applied, or when it times out.
+ * Raft, and appended to the log at an index. It ends when its entry is applied or can no longer come, or on a timeout.
  */
 import { endOf, type TimeLimit } from '../../../common/api/deadline.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
@@ -165,10 +165,12 @@ export class PendingWrites {
    * [safety] An entry is matched by index and term, never by index alone, because another leader's entry may have
    * replaced ours. A write that was appended and replaced ends as "may have been applied".
    */
-  applied(entries: readonly AppliedEntry[], committed_ms?: number): void {
-    const last = entries.at(-1);
-    this.#appliedTerm = last?.term ?? this.#appliedTerm;
-    if (last !== undefined && this.#overdue.length > 0) this.#releaseOverdue(last);
+  applied(reached: Index, entries: readonly AppliedEntry[], committed_ms?: number): void {
+    const term = entries.at(-1)?.term ?? this.#appliedTerm;
+    // A snapshot has no entries.
+    const mayPassWrites = entries.length === 0 || term > this.#appliedTerm;
+    this.#appliedTerm = term;
+    if (this.#overdue.length > 0) this.#releaseOverdue(reached);
     if (this.#appended.size === 0) return;
     for (const entry of entries) {
       const write = this.#appended.get(entry.index);
@@ -178,6 +180,7 @@ export class PendingWrites {
       if (write.term === entry.term) write.writer.trace?.applied(entry.events.length, committed_ms);
       this.#finish(write, write.term === entry.term ? { ok: true, entry } : { ok: false, error: REPLACED });
     }
+    if (mayPassWrites) this.#failPassed(reached);
   }
 
   expire(now_ms: number): void {
@@ -215,10 +218,22 @@ export class PendingWrites {
     }
   }
 
-  /** Terms only rise along the log, so no entry of an earlier term follows `applied`. */
-  #releaseOverdue(applied: AppliedEntry): void {
+  /** Whether such an entry can no longer come. Terms only rise along the log. */
+  #hasPassed(reached: Index, at: Index, term: Term): boolean {
+    return at <= reached || term < this.#appliedTerm;
+  }
+
+  #failPassed(reached: Index): void {
+    for (const [at, write] of this.#appended) {
+      if (!this.#hasPassed(reached, at, write.term)) continue;
+      this.#appended.delete(at);
+      this.#fail(write, REPLACED);
+    }
+  }
+
+  #releaseOverdue(reached: Index): void {
     for (const write of this.#overdue.splice(0)) {
-      if (write.term < applied.term || write.index <= applied.index) this.#release(write);
+      if (this.#hasPassed(reached, write.index, write.term)) this.#release(write);
       else this.#overdue.push(write);
     }
   }

@@ -1,4 +1,4 @@
-/** Large writes that their clients send again while they are on their way. */
+/** Large writes that their clients send again while they are on their way, and writes whose entries never come. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProposalResult } from '../../../actors/shared/messages/proposals.js';
@@ -29,7 +29,7 @@ test('a large write that is sent again while pending is proposed once, and every
   writes.appended([write.id], index(5));
   assert.equal(gather('once more', large(1)), write);
   assert.deepEqual([proposals.length, proposed().length], [1, 0]);
-  writes.applied([{ index: index(5), term } as AppliedEntry]);
+  writes.applied(index(5), [{ index: index(5), term } as AppliedEntry]);
   assert.deepEqual(reported, ['first done', 'again done', 'once more done']);
   assert.equal(writes.size, 0);
   gather('later', large(1));
@@ -59,9 +59,31 @@ for (const [how, last] of Object.entries({ applied: { index: 5, term }, replaced
     proposed();
     writes.appended([id], index(5));
     writes.expire(1_000);
-    writes.applied([{ index: index(3), term } as AppliedEntry]);
+    writes.applied(index(3), [{ index: index(3), term } as AppliedEntry]);
     assert.deepEqual([released, writes.unapplied_bytes], [['retry'], 100_000]);
-    writes.applied([last as AppliedEntry]);
+    writes.applied(index(last.index), [last as AppliedEntry]);
     assert.deepEqual([released, writes.unapplied_bytes], [['retry', 'first'], 0]);
+  });
+}
+
+const passes = {
+  'a snapshot': (writes: PendingWrites) => writes.applied(index(5), []),
+  "a later leader's entry": (writes: PendingWrites) =>
+    writes.applied(index(4), [{ index: 4, term: 2 } as AppliedEntry]),
+};
+for (const [what, pass] of Object.entries(passes)) {
+  test(`a write whose entry cannot come after ${what} fails at once, so that its client can send it again`, () => {
+    const { writes, reported, gather, proposed } = gathering();
+    const { id } = gather('write', large(1));
+    proposed();
+    writes.appended([id], index(5));
+    writes.applied(index(2), [{ index: 2, term } as AppliedEntry]);
+    writes.applied(index(3), []);
+    assert.deepEqual(reported, []);
+    pass(writes);
+    assert.deepEqual(
+      [reported, writes.unapplied, writes.unapplied_bytes, writes.inFlight],
+      [['write failed'], 0, 0, 0],
+    );
   });
 }

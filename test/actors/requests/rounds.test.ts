@@ -27,6 +27,7 @@ function propose(writes: PendingWrites, first: number): number {
 
 const decide = (writes: PendingWrites, from: number, count: number, inTerm: Term): void =>
   writes.applied(
+    index(from + count - 1),
     Array.from({ length: count }, (_, n) => ({
       index: index(from + n),
       term: inTerm,
