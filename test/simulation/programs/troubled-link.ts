@@ -59,11 +59,17 @@ class Lane {
     const isLate = chance.happens(late);
     const isLost = chance.happens(lose);
     if (isRepeated) willRepeat?.();
-    if (isRepeated || isLate) world.after(chance.fraction() * late_ms, arrive);
+    if (isRepeated || isLate) this.#carryApart(chance.fraction() * late_ms, arrive);
     if (isLate || isLost) return void this.mishaps++;
     // A microsecond apart, so that rounding changes no order.
     this.#lastArrival_ms = Math.max(this.#lastArrival_ms + 0.001, world.now_ms() + chance.fraction() * delay_ms);
     world.after(this.#lastArrival_ms - world.now_ms(), arrive);
+  }
+
+  /** Such a copy may also overtake the messages that a stall holds up. */
+  #carryApart(delay_ms: number, arrive: () => void): void {
+    if (this.world.now_ms() + delay_ms < this.#lastArrival_ms) this.mishaps++;
+    this.world.after(delay_ms, arrive);
   }
 }
 
