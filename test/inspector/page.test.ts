@@ -23,7 +23,9 @@ const hiddenOf = (selector: string): string => `(() => {
     const { left, right, top, bottom } = element.getBoundingClientRect();
     const name = element.textContent.slice(0, 30) + ' at ' + [left, top, right, bottom].map(Math.round);
     if (left < 0 || top < 0 || right > innerWidth || bottom > innerHeight) return [name + ' is out of the window'];
-    const spots = [[left + 4, top + 4], [right - 4, bottom - 4], [(left + right) / 2, (top + bottom) / 2]];
+    // A text that wraps has a box for each line.
+    const spots = [...element.getClientRects()].flatMap(({ x, y, width, height }) =>
+      [[x + 4, y + 4], [x + width - 4, y + height - 4], [x + width / 2, y + height / 2]]);
     const over = spots.map(([x, y]) => document.elementFromPoint(x, y)).find((each) => !element.contains(each));
     return over === undefined ? [] : [name + ' is under ' + (over?.className || over?.tagName)];
   });
