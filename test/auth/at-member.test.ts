@@ -56,7 +56,13 @@ async function startLeader({ secrets = {} as Partial<Secrets>, committed = 0, ha
   const voters = [memberOf(1n, 'n1'), memberOf(2n, 'n2')];
   const report = (...jwts: boolean[]): void =>
     parts.status.membersReported(
-      jwts.map((jwt, at) => ({ member: memberId(BigInt(at + 1)), epoch: 1 as Epoch, urls: [], format: 4, jwt })),
+      jwts.map((jwt, at) => ({
+        member: memberId(BigInt(at + 1)),
+        epoch: 1 as Epoch,
+        urls: [],
+        format: 4,
+        ...(jwt && { jwt }),
+      })),
     );
   parts.status.update(statusReport({ role: 'leader', leader: memberId(1n), configuration: { voters, learners: [] } }));
   parts.status.startServing(term(1), index(2));

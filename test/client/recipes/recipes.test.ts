@@ -175,7 +175,7 @@ test("a priority is from 0 to 65,535, a value is copied, and etcd's producers ar
   value.fill(0);
   await Promise.all(putting);
   assert.deepEqual([await queue.dequeue(), await queue.dequeue()].map(toText), ['a', 'b']);
-  assert.deepEqual(keys().sort(), ['__q/00000', '__q/65535']);
+  assert.deepEqual(keys().toSorted(), ['__q/00000', '__q/65535']);
 });
 
 test('[safety] an item gets its place behind those that came after its producer had read', async () => {

@@ -1,11 +1,11 @@
 /** Which environment variables stop a node, because they look like its settings but would set nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVariables } from '../../cli/check-variables.js';
-import { environmentName } from '../../server/config/config.js';
-import { VARIABLES } from '../../server/config/variable-names.js';
-import { misspelledVariables, withoutServices } from '../../server/config/variables.js';
-import { serveOptions } from '../../server/options/node-options.js';
+import { checkVariables } from '../../../cli/check-variables.js';
+import { environmentName } from '../../../server/config/config.js';
+import { VARIABLES } from '../../../server/config/variable-names.js';
+import { misspelledVariables, withoutServices } from '../../../server/config/variables.js';
+import { serveOptions } from '../../../server/options/node-options.js';
 
 const ofKubernetes = {
   QUORATE_PORT: 'tcp://10.0.0.1:2379',

@@ -4,10 +4,10 @@ import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { ConfigError, resolveOptions } from '../../server/config/config.js';
-import type { Given } from '../../server/config/config.js';
-import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
-import { temporaryDirectory, temporaryFile } from '../support/directories.js';
+import { ConfigError, resolveOptions } from '../../../server/config/config.js';
+import type { Given } from '../../../server/config/config.js';
+import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
+import { temporaryDirectory, temporaryFile } from '../../support/directories.js';
 
 const directory = temporaryDirectory();
 

@@ -1,8 +1,8 @@
 /** `-w protobuf`: the encoded bytes, read back without the schema. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeMessage } from '../../../cli/quoratectl/output/protobuf.js';
-import { decodeFields } from './decode-protobuf.js';
+import { encodeMessage } from '../../../../cli/quoratectl/output/protobuf.js';
+import { decodeFields } from '../decode-protobuf.js';
 
 test('numbers of every size come back, a negative one as its two’s complement', () => {
   for (const ID of [1n, 127n, 128n, 300n, 2n ** 53n + 1n, 2n ** 64n - 1n]) {

@@ -1,16 +1,16 @@
 /** Numbers, durations, quotes and JSON, as Go reads and writes them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { goJson, omitEmpty } from '../../../cli/quoratectl/go-format/json.js';
+import { goJson, omitEmpty } from '../../../../cli/quoratectl/go-format/json.js';
 import {
   formatDuration,
   parseBool,
   parseDuration,
   parseInt64,
   toCount,
-} from '../../../cli/quoratectl/go-format/numbers.js';
-import { quote, quoteText, unquotePrefix } from '../../../cli/quoratectl/go-format/quote.js';
-import { formatSize, percentUnused } from '../../../cli/quoratectl/go-format/sizes.js';
+} from '../../../../cli/quoratectl/go-format/numbers.js';
+import { quote, quoteText, unquotePrefix } from '../../../../cli/quoratectl/go-format/quote.js';
+import { formatSize, percentUnused } from '../../../../cli/quoratectl/go-format/sizes.js';
 
 test('whole numbers have 64 bits, and a base in front where base 0 is asked', () => {
   assert.equal(parseInt64('9223372036854775807', 10), 2n ** 63n - 1n);

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { serveOptions } from '../../server/options/node-options.js';
-import { resolveOptions } from '../../server/config/config.js';
-import { temporaryDirectory } from '../support/directories.js';
+import { serveOptions } from '../../../server/options/node-options.js';
+import { resolveOptions } from '../../../server/config/config.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 test('a configuration file without settings is refused', () => {
   const file = join(temporaryDirectory(), 'n1.yaml');

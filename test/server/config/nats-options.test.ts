@@ -5,18 +5,22 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
-import { connect } from '../../client/index.js';
-import type { ConnectOptions } from '../../client/index.js';
-import { ConfigError, resolveOptions } from '../../server/config/config.js';
-import { isOpenToOthers, natsAccess } from '../../server/options/nats-options.js';
-import { serveOptions } from '../../server/options/node-options.js';
-import { up } from '../../cli/up/up.js';
-import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { shownSetting } from '../../cli/quoratectl/globals.js';
-import { type ConnectionOptions, accessOptions, loginOptions } from '../../transport/nats/credentials/credentials.js';
-import { newAuthority } from '../access/certificates.js';
-import { newOperator, newUserKey } from '../access/operator.js';
-import { temporaryDirectory, temporaryFile } from '../support/directories.js';
+import { connect } from '../../../client/index.js';
+import type { ConnectOptions } from '../../../client/index.js';
+import { ConfigError, resolveOptions } from '../../../server/config/config.js';
+import { isOpenToOthers, natsAccess } from '../../../server/options/nats-options.js';
+import { serveOptions } from '../../../server/options/node-options.js';
+import { up } from '../../../cli/up/up.js';
+import { withoutSecrets } from '../../../transport/nats/server-urls.js';
+import { shownSetting } from '../../../cli/quoratectl/globals.js';
+import {
+  type ConnectionOptions,
+  accessOptions,
+  loginOptions,
+} from '../../../transport/nats/credentials/credentials.js';
+import { newAuthority } from '../../access/certificates.js';
+import { newOperator, newUserKey } from '../../access/operator.js';
+import { temporaryDirectory, temporaryFile } from '../../support/directories.js';
 
 const directory = temporaryDirectory();
 

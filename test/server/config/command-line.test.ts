@@ -1,7 +1,7 @@
 /** What other users of the machine see of a program's command line. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hideSecretArguments, shownWords } from '../../server/process/command-line.js';
+import { hideSecretArguments, shownWords } from '../../../server/process/command-line.js';
 
 test('each way to write a secret is hidden, and nothing else', () => {
   const lines = [

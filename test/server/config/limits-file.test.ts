@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fromText } from '../../common/base/bytes.js';
-import { LimitsFile, readLimitsFile } from '../../server/options/limits-file.js';
-import { temporaryDirectory } from '../support/directories.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { LimitsFile, readLimitsFile } from '../../../server/options/limits-file.js';
+import { temporaryDirectory } from '../../support/directories.js';
 
 const directory = temporaryDirectory();
 const file = join(directory, 'limits.yaml');

@@ -4,11 +4,11 @@ import fs, { existsSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { writeClusterRecord } from '../../server/options/cluster-record.js';
-import { readConfiguration, warnOfConfiguration } from '../../server/serve/configuration.js';
-import { newAuthority } from '../access/certificates.js';
-import { silentLogger } from '../actors/test-ports.js';
-import { temporaryDirectory, temporaryFile } from '../support/directories.js';
+import { writeClusterRecord } from '../../../server/options/cluster-record.js';
+import { readConfiguration, warnOfConfiguration } from '../../../server/serve/configuration.js';
+import { newAuthority } from '../../access/certificates.js';
+import { silentLogger } from '../../actors/test-ports.js';
+import { temporaryDirectory, temporaryFile } from '../../support/directories.js';
 
 type Flags = Readonly<Record<string, string>>;
 
