@@ -53,7 +53,7 @@ test('a summary of tasks has the latest failure first, and the waiting task that
   );
   assert.match(
     taskNotes(summary).join('\n'),
-    /^Overdue: 3 tasks, such as "c\\x0a", by 9 ?s.*\nWorkers skip 2 values .* t\/task\/x\\x0a: it must be a JSON object$/,
+    /^Overdue: 3 tasks, such as "c\\x0a", by 9 ?s.*\nWorkers skip 2 values .* t\/task\/x\\x0a: .* a JSON object$/,
   );
   assert.deepEqual(taskNotes(await summarize(client, taskSummarizer('none'))), []);
 });

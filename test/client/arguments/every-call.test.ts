@@ -1,4 +1,4 @@
-/** Every public call has a row, knows the options of its type, and understands its arguments as they were at the call. */
+/** Every public call has a row, knows the options of its type, and takes its arguments as they were at the call. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';

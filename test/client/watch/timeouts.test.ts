@@ -24,7 +24,7 @@ function isQuick({ names = [], member, replica, hasOpened, failures }: Stage): b
   return timeouts.lossReason() !== null;
 }
 
-test('an opening that NATS may have given to a frozen member is soon repeated, but a slow network gets its time', () => {
+test('an opening that a frozen member may have got is soon repeated, but a slow network gets its time', () => {
   const names = ['n1', 'n2'];
   const quick: readonly Stage[] = [
     { names, failures: 0 },
