@@ -45,8 +45,8 @@ export const blindSlips: readonly BlindSlip[] = [
     name: 'new writes pass those that wait after a rate limit',
     breaks: 'Under a rate limit a later write overtakes earlier ones, so an old value overwrites the newest.',
     within: 'client/connection/send/ordered-writes.ts',
-    right: 'this.#isOpen = this.#sent.size === this.#writes.size;',
-    wrong: 'this.#isOpen = this.#sent.size <= this.#writes.size;',
+    right: '&& this.#sent.size === this.#writes.size;',
+    wrong: '&& this.#sent.size <= this.#writes.size;',
     caughtBy: 'client/connection/ordered-writes.test.ts',
   },
   {

@@ -71,6 +71,8 @@ class Line {
   readonly #sent = new Set<Write>();
   /** No write waits, so a new write joins the current group at once. */
   #isOpen = true;
+  /** How many writes have got their group, but have not made their call yet. */
+  #beginning = 0;
   #group: WriteGroup = {};
   /** After a rejection a group has one write, and each further group has twice as many. */
   #group_max = 1;
@@ -101,7 +103,14 @@ class Line {
   }
 
   wait(write: Write, begin: () => void): void {
-    write.begin = begin;
+    const turn = Promise.withResolvers<void>();
+    write.begin = turn.resolve;
+    // A promise runs `begin` in the async context of this write's caller, whose trace the call belongs to.
+    void turn.promise.then(() => {
+      this.#beginning--;
+      this.#isOpen = this.#beginning === 0 && this.#sent.size === this.#writes.size;
+      begin();
+    });
     this.#beginGroup();
   }
 
@@ -132,8 +141,8 @@ class Line {
     if (this.#sent.size === 0) return;
     this.#group = {};
     this.#group_max = Math.max(this.#group_max, 2 * this.#sent.size);
-    this.#isOpen = this.#sent.size === this.#writes.size;
-    for (const write of [...this.#sent]) {
+    this.#beginning += this.#sent.size;
+    for (const write of this.#sent) {
       write.begin?.();
       write.begin = undefined;
     }
