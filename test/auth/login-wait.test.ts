@@ -22,6 +22,7 @@ async function outcome(failure: ErrorName, hasLeader: boolean, given: Partial<Ca
 test('a login waits for its turn, and within its deadline for a leader', async () => {
   assert.equal(await outcome('Timeout', true), 'ok');
   assert.equal(await outcome('RequestTooManyRequests', true), 'ok');
+  assert.equal(await outcome('RequestTooManyRequests', true, { requireLeader: true }), 'ok');
   assert.equal(await outcome('NoLeader', false, { remaining_ms: 60_000 }), 'ok');
 });
 

@@ -50,6 +50,9 @@ test("a guest cannot forge events or members' messages, nor list the subscriptio
   const nats = await guest(t);
   for (const subject of [
     'quorate.events.a',
+    'quorate.events.app.config.port',
+    '_quorate.other',
+    '$SYS.REQ',
     'quorate.beat',
     '_quorate.quorate.join.request',
     '$SYS.REQ.ACCOUNT.PING.CONNZ',
@@ -83,7 +86,19 @@ test("the server's own port needs a password, which only the owner of the direct
   const asNode = { servers: [...servers], user: 'node', pass: 'wrong', reconnect: false };
   await assert.rejects(dial(asNode), /Authorization Violation/);
   for (const file of [config, login]) assert.equal(statSync(file).mode & 0o077, 0, file);
+  assert.match(readFileSync(login, 'utf8'), /^nats-password: [\da-f]{64}$/m);
   assert.ok(!up.output.includes(direct), 'clients are sent to the guarded port');
+});
+
+test("the nodes' login may publish only on the subjects of its own cluster", async (t) => {
+  const [, direct = ''] = /listen: "(.*)"/.exec(readFileSync(join(data, 'nats', 'nats-1.conf'), 'utf8')) ?? [];
+  const [, pass = ''] = /nats-password: (.*)/.exec(readFileSync(join(data, 'nats', 'login.yaml'), 'utf8')) ?? [];
+  const nats = await dial({ servers: direct, user: 'node', pass, reconnect: false });
+  t.after(() => nats.close());
+  for (const subject of ['$SYS.REQ.ACCOUNT.PING.CONNZ', '_quorate.other.join.request', 'orders.new'])
+    await assert.rejects(nats.request(subject), /Permissions Violation for Publish/);
+  for (const subject of ['$SRV.PING.nobody', '_quorate.quorate.no.such.subject', '_INBOX.no.body'])
+    await assert.rejects(nats.request(subject), { code: /^(503|TIMEOUT)$/ });
 });
 
 test('settings that the NATS servers in use would ignore are refused', async () => {

@@ -2,20 +2,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openClusterClient } from '../../server/cluster-client/cluster-client.js';
-import { defaultRange } from '../../common/api/default-requests.js';
+import { defaultRange, defaultWatch } from '../../common/api/default-requests.js';
 import { errorOf } from '../../common/api/errors.js';
-import { ANONYMOUS } from '../../common/api/principal.js';
+import { ANONYMOUS, type Principal, principalOf, userBy, type UserPrincipal } from '../../common/api/principal.js';
+import { writeToken } from '../../common/auth/tokens.js';
 import { type ClusterId, index, memberId, term } from '../../common/raft-types.js';
+import type { WatcherCallbacks } from '../../transport/etcd-api/cluster-port.js';
 import { createServiceContext } from '../../transport/etcd-api/service-context.js';
 import type { Caller } from '../../transport/etcd-api/service-types.js';
 import type { PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
 import type { NodeStatus } from '../../transport/ports/own-node.js';
 import { headerNames } from '../../transport/wire/codec.js';
+import { decodeOpening } from '../../transport/wire/watch-requests.js';
 import { bytesOf } from '../store/kv-steps.js';
 import { follow } from '../client/client-of.js';
 import { manualClock, turn } from '../client/manual-clock.js';
 import { noAnswer, okAnswer, type ScriptedLink, scriptedLink, TERM } from '../client/scripted-link.js';
+import { only } from '../model/replace.js';
 
 const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };
 const write: Request = { op: 'kv.compact', body: { revision: 1, physical: false } };
@@ -27,6 +31,11 @@ const leading: NodeStatus = {
   isReady: true,
   isLeader: true,
 };
+
+const tokenOf = (user: UserPrincipal, expires_ms = 60_000): string =>
+  writeToken({ user, expires_ms }, () => 'signature');
+const bob = userBy('certificate', 'bob');
+const BOBS_TOKEN = principalOf(tokenOf(bob, 2_000));
 
 async function apiOf(status: NodeStatus | null) {
   const [link, clock] = [scriptedLink(), manualClock()];
@@ -42,8 +51,8 @@ async function apiOf(status: NodeStatus | null) {
     status: () => own.status,
     request: (pending: PendingRequest) => void own.received.push(pending),
     watch: () => assert.fail('no watch'),
-    vouchFor: () => null,
-    identify: () => assert.fail('only a watcher is identified'),
+    vouchFor: tokenOf,
+    identify: (principal: Principal) => (principal === BOBS_TOKEN ? bob : assert.fail('only a watcher is identified')),
     onStepDown: (listener: () => void) => void (own.stepDown = listener),
   };
   const api = await openClusterClient(link, 'quorate', { name: 'n1', node }, clock);
@@ -244,6 +253,67 @@ test('the write of an abandoned Lock call is resent under its id, long after its
   await clock.pass(3_000);
   const resent = link.sent.slice(before).flatMap(({ requests }) => requests.map(({ number }) => number));
   assert.ok(resent.includes(pending?.id?.number ?? -1));
+});
+
+test("a certificate's user reaches the own node as it is, and any other member in a token", async () => {
+  const principal = userBy('certificate', 'anna');
+  const { link, own, api } = await apiOf(leading);
+  for (const request of [range, write]) follow(api.request(request, { principal, timeout_ms: 5_000 }));
+  await turn();
+  assert.deepEqual(
+    own.received.map((pending) => pending.principal),
+    [principal, principal],
+  );
+  own.status = { ...leading, isLeader: false };
+  follow(api.request(write, { principal, timeout_ms: 5_000 }));
+  follow(api.contend(bytesOf('job'), 5n, null, { principal, signal: new AbortController().signal }));
+  await turn();
+  const tokens = link.sent.flatMap(({ headers, requests }) =>
+    requests.map(({ token }) => token ?? headers.get(headerNames.token)),
+  );
+  assert.deepEqual(tokens, [tokenOf(principal), tokenOf(principal)]);
+});
+
+test("a watcher goes to another member with the node's token, also if its caller has one", async (t) => {
+  for (const principal of [bob, BOBS_TOKEN]) {
+    const { link, clock, api } = await apiOf(null);
+    const stream = t.mock.method(link, 'stream');
+    link.onSent = (sent) => sent.answerAll();
+    api.watch(defaultWatch({ key: bytesOf('a'), range_end: bytesOf('') }), principal, only<WatcherCallbacks>({}));
+    await clock.pass(100);
+    const [, body, headers] = stream.mock.calls.at(-1)?.arguments ?? assert.fail('no stream was opened');
+    assert.equal(headers.get(headerNames.token) ?? decodeOpening(body).token, tokenOf(bob));
+  }
+});
+
+test('the node serves no call that is aborted, names another member, or is overtaken by a step-down', async () => {
+  const { link, own, api } = await apiOf(leading);
+  const options = { principal: ANONYMOUS, timeout_ms: 5_000 };
+  const aborted = follow(api.request(write, { ...options, signal: AbortSignal.abort() }));
+  follow(api.request({ op: 'maintenance.status', body: {} }, { ...options, member: 'n2' }));
+  follow(api.request(write, options));
+  own.status = { ...leading, isLeader: false };
+  await turn();
+  assert.deepEqual([own.received, aborted.state], [[], 'failed']);
+  assert.ok(link.sent.some(({ subject }) => subject.includes('.n2.')));
+});
+
+test('the node has a second for a read, the whole time for the rest, and a late failure is final', async () => {
+  for (const [request, timeout_ms] of [
+    [range, 1_000],
+    [write, 5_000],
+    [move, 5_000],
+  ] as const) {
+    const { link, clock, call } = await apiOf(leading);
+    const { outcome, pending } = await call(request);
+    assert.deepEqual([pending?.timeout_ms, pending?.deadline_ms], [timeout_ms, clock.now_ms() + 5_000]);
+    await clock.pass(5_000);
+    const error = errorOf('Timeout', request === write);
+    pending?.answer(noAnswer(error));
+    await turn();
+    assert.equal(outcome.error, error);
+    assert.deepEqual(link.sent, []);
+  }
 });
 
 test('the NATS permission probe is cached for all calls, refreshed, and kept while NATS is down', async () => {

@@ -6,7 +6,7 @@ import { ANONYMOUS, type Principal, userBy } from '../../../common/api/principal
 import { writeToken } from '../../../common/auth/tokens.js';
 import { guardLogins } from '../../../transport/etcd-api/auth/login-guard.js';
 import { createLogins, Login } from '../../../transport/etcd-api/auth/logins.js';
-import { refusalFor } from '../../../transport/etcd-api/auth/refusals.js';
+import { cancelReason, refusalFor } from '../../../transport/etcd-api/auth/refusals.js';
 import { noopListener, type Service, type Streaming } from '../../../transport/etcd-api/service-types.js';
 import { manualClock, turn } from '../../client/manual-clock.js';
 
@@ -16,10 +16,11 @@ function serverOf(capacity?: number) {
   const clock = manualClock();
   const issue = (name = 'app') =>
     writeToken({ user: userBy('certificate', name), expires_ms: clock.now_ms() + TTL_MS }, () => 'signature');
-  const cluster = { renewals: 0, extended: [] as Principal[], error: null as Error | null };
+  const cluster = { renewals: 0, extended: [] as Principal[], error: null as Error | null, issues: true };
   const renew = () => {
     cluster.renewals++;
-    return cluster.error ? Promise.reject(cluster.error) : Promise.resolve({ token: issue(), ttl_ms: TTL_MS });
+    const token = cluster.issues ? issue() : '';
+    return cluster.error ? Promise.reject(cluster.error) : Promise.resolve({ token, ttl_ms: TTL_MS });
   };
   const logins = createLogins(clock, { renew, extend: (principal) => void cluster.extended.push(principal) }, capacity);
   return { clock, issue, cluster, logins, use: (token: string) => logins.principalOf(token) as Login };
@@ -36,6 +37,77 @@ test('calls cost no request: a token is renewed at half of its TTL, and extended
   use(token);
   use(token);
   assert.deepEqual(cluster.extended, [{ type: 'token', token }]);
+});
+
+test('a renewal that brings no token leaves the last one in use', async () => {
+  const { clock, issue, cluster, use } = serverOf();
+  const given = issue();
+  cluster.issues = false;
+  const login = use(given);
+  login.hold();
+  await turn();
+  assert.equal(login.token, given);
+  cluster.issues = true;
+  await clock.pass(TTL_MS / 2);
+  const renewed = issue();
+  cluster.issues = false;
+  await clock.pass(TTL_MS);
+  assert.equal(login.token, renewed);
+});
+
+test('a token may follow `Bearer`, and gets no login if it is foreign or the server has closed', () => {
+  const { issue, cluster, logins, use } = serverOf();
+  const token = issue();
+  assert.equal(use(`Bearer ${token}`), use(token));
+  assert.equal(use(''), ANONYMOUS);
+  assert.deepEqual(use('Bearer foreign'), { type: 'token', token: 'foreign' });
+  logins.close();
+  assert.deepEqual([use(token), cluster.renewals], [{ type: 'token', token }, 1]);
+});
+
+test("a client's token is extended at once if it is old, and again and again while a stream holds it", async () => {
+  const { clock, issue, cluster, use } = serverOf();
+  const token = issue();
+  await clock.pass(TTL_MS / 4 + 1);
+  const login = use(token);
+  await login.ready;
+  assert.equal(cluster.extended.length, 1);
+  login.hold();
+  await clock.pass(TTL_MS);
+  assert.deepEqual(cluster.extended, Array(3).fill({ type: 'token', token }));
+});
+
+test('calls and streams wait for the first renewal, and go on with its token', async () => {
+  const seen: string[] = [];
+  const note = ({ principal }: Pick<Streaming, 'principal'>) => seen.push((principal as Login).token);
+  const method = (_: unknown, caller: Pick<Streaming, 'principal'>) => Promise.resolve({ count: note(caller) });
+  const Watch = (streaming: Streaming) => ({ ...noopListener, received: () => void note(streaming) });
+  const service: Service = { name: 'Any', unary: { Put: method, Lock: method }, streams: { Watch } };
+  const { unary, streams } = guardLogins(service, undefined);
+  const { clock, issue, use } = serverOf();
+  const token = issue();
+  clock.stall(1_000);
+  const caller = { principal: use(token), pause: () => undefined, resume: () => undefined } as unknown as Streaming;
+  for (const name of ['Put', 'Lock']) void unary[name]?.({} as never, caller);
+  streams['Watch']?.(caller).received({} as never);
+  await turn();
+  assert.deepEqual(seen, [issue(), issue(), issue()]);
+});
+
+test('a login whose token is refused is forgotten, and its release does not disturb its successor', async () => {
+  const { clock, issue, cluster, use } = serverOf();
+  const token = issue();
+  const first = use(token);
+  const release = first.hold();
+  await turn();
+  cluster.error = errorOf('InvalidAuthToken');
+  await clock.pass(TTL_MS / 2);
+  cluster.error = null;
+  const second = use(token);
+  assert.notEqual(second, first);
+  release();
+  first.end();
+  assert.equal(use(token), second);
 });
 
 test('an unused login ends after its TTL, and one that a stream holds does not', async () => {
@@ -120,4 +192,11 @@ test('a refused token is a timeout if an earlier attempt may have been applied',
     assert.deepEqual(refusalFor(ANONYMOUS, errorOf(name, true)), errorOf('Timeout', true));
     assert.deepEqual(refusalFor(ANONYMOUS, errorOf(name)), errorOf(name));
   }
+});
+
+test("a watcher's refusal has the text of Go's gRPC error, and other errors keep their own", () => {
+  const [denied, compacted] = [errorOf('PermissionDenied'), errorOf('Compacted')];
+  assert.equal(cancelReason(denied), `rpc error: code = PermissionDenied desc = ${denied.message}`);
+  assert.equal(cancelReason(compacted), compacted.message);
+  assert.equal(refusalFor(userBy('certificate', 'anna'), denied), denied);
 });

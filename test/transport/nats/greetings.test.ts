@@ -53,6 +53,45 @@ test('after a silent server’s wrong certificate, only a dial that demands no T
   assert.equal(guessFailed.mock.callCount(), 1);
 });
 
+test('[safety] the second socket, after a wrong guess that TLS comes first, gets TLS like any other', async (t) => {
+  const lateWith = (text: string) => {
+    let sockets = 0;
+    return (socket: Socket): void => {
+      if (++sockets === 1) socket.once('data', () => socket.end(text));
+      else greetingWith(text)(socket);
+    };
+  };
+  for (const text of [REQUIRED, 'INFO {"tls_available":true}\r\n'])
+    assert.equal(await dial(t, lateWith(text), trusting), `tls ${text}`);
+  await assert.rejects(dial(t, lateWith('INFO {}\r\n'), trusting), { code: 'SERVER_OPT_NA' });
+});
+
+test('an intermediate authority is enough, and an expired certificate is named and shown', async (t) => {
+  const showing =
+    ({ certificate, key }: { certificate: string; key: string }) =>
+    (socket: Socket) =>
+      void socket.write(REQUIRED, () =>
+        new TLSSocket(socket, { isServer: true, cert: certificate, key }).on('error', () => undefined),
+      );
+  const department = authority.delegate('department');
+  await dial(t, showing(department.issue('server', ['127.0.0.1'])), { tls: { ca: department.certificate } });
+  const subjects: string[] = [];
+  const shown: NonNullable<Target['shown']> = (expiries) => void subjects.push(...expiries.map((each) => each.subject));
+  const expired = showing(authority.issue('old', ['127.0.0.1'], -0.01));
+  await assert.rejects(dial(t, expired, { ...trusting, shown }), /"CN=old" expired at 2/);
+  assert.deepEqual(subjects, ['CN=old', 'CN=servers']);
+});
+
+test('a greeting may come in parts, and must be an INFO', async (t) => {
+  const inParts = (socket: Socket): void =>
+    void socket.write('INFO {', () => setTimeout(() => socket.write('}\r\n'), 20));
+  assert.equal(await dial(t, inParts), 'plain INFO {}\r\n');
+  await assert.rejects(
+    dial(t, (socket) => void socket.write('SSH-2.0\r\n')),
+    /unexpected response/,
+  );
+});
+
 test('a greeting shows routes only if it names an address of another server', () => {
   const two = { cluster: 'c', connect_urls: ['a:1', 'b:1'], host: 'a', port: 1 };
   for (const [greeting, shown] of [
