@@ -53,7 +53,9 @@ const leftOut = [
   'server/systemd.',
   'store/engine/rocks-engine.',
   'transport/http2/h2spec.',
-  // They open routes, which have bugs in NATS 2.9.
+  // They may open routes, which have bugs in NATS 2.9.
+  'server/lone-node.',
+  'server/nats-server.',
   'server/own-nats/',
   'transport/nats/connection/nearest.',
   'transport/nats/renewals.',
