@@ -100,3 +100,19 @@ story('the only voter has nobody to ask, and leads', (stages) => {
   stage.tick(1);
   assert.deepEqual([isInDoubt(stage), stage.role], [false, 'leader']);
 });
+
+story("the current leader's answer is enough, also while another member is silent", (stages) => {
+  const stage = inDoubt(stages);
+  stage.send(answer(n2, 3, { isLeader: true }));
+  assert.equal(isInDoubt(stage), false);
+});
+
+story('[safety] a follower does not answer as the leader', (stages) => {
+  const [response] = sent(inDoubt(stages).send({ type: 'logEnd', from: n3, term: term(2), boot: BOOT }));
+  assert.partialDeepStrictEqual(response, { type: 'logEndResponse', isLeader: false });
+});
+
+story('in doubt, a member does not ask between heartbeats', (stages) => {
+  const stage = inDoubt(stages, { settings: { heartbeat_ticks: 3 } });
+  assert.equal(sent(stage.tick(6)).length, 4);
+});
