@@ -5,18 +5,9 @@ import { commands } from '../../cli/commands.js';
 import { misspelledEtcdVariables } from '../../cli/quorate-etcd/settings.js';
 import { environmentName } from '../../server/config/config.js';
 import { VARIABLES } from '../../server/config/variable-names.js';
+import { ofKubernetes } from '../server/config/service-variables.js';
 import { temporaryDirectory } from '../support/directories.js';
 import { Program, quorate, quoratectl, quoratePath, run } from '../support/programs.js';
-
-const ofKubernetes = {
-  QUORATE_PORT: 'tcp://10.0.0.1:2379',
-  QUORATE_CONTROL_PORT: 'tcp://10.0.0.2:80',
-  QUORATE_SERVICE_HOST: '10.0.0.1',
-  QUORATE_CLIENT_SERVICE_PORT_METRICS: '2381',
-  QUORATE_NATS_PORT_4222_TCP_ADDR: '10.0.0.3',
-  QUORATE_NATS_PORT_4222_TCP_PORT: '4222',
-  ETCD_PORT: 'tcp://10.0.0.4:2379',
-};
 
 test("the list of variables has every command's", async () => {
   for (const { load } of Object.values(commands))

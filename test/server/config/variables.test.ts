@@ -6,16 +6,7 @@ import { environmentName } from '../../../server/config/config.js';
 import { VARIABLES } from '../../../server/config/variable-names.js';
 import { misspelledVariables, withoutServices } from '../../../server/config/variables.js';
 import { serveOptions } from '../../../server/options/node-options.js';
-
-const ofKubernetes = {
-  QUORATE_PORT: 'tcp://10.0.0.1:2379',
-  QUORATE_CONTROL_PORT: 'tcp://10.0.0.2:80',
-  QUORATE_SERVICE_HOST: '10.0.0.1',
-  QUORATE_CLIENT_SERVICE_PORT_METRICS: '2381',
-  QUORATE_NATS_PORT_4222_TCP_ADDR: '10.0.0.3',
-  QUORATE_NATS_PORT_4222_TCP_PORT: '4222',
-  ETCD_PORT: 'tcp://10.0.0.4:2379',
-};
+import { ofKubernetes } from './service-variables.js';
 
 const checkNode = (environment: NodeJS.ProcessEnv, flags = {}): void =>
   checkVariables(serveOptions, { flags, environment }, true);
