@@ -257,7 +257,10 @@ export class Replica {
     if (isForeign()) throw errorOf('ClusterIDMismatch', true);
     if (!mayPass()) throw cutOff('cannot reach this revision');
     tracker.noteAnswered(header.revision);
-    if (isInCopy && tracker.revision < header.revision) await tracker.age.noteMissedWrite();
+    if (!isInCopy || tracker.revision >= header.revision) return;
+    await tracker.age.noteMissedWrite();
+    // On a slow disk, the new copy can be complete by now, and lack the write.
+    if (tracker.state === 'following') await this.awaitCopy(header, changed, limit);
   }
 
   /* ---- watches -------------------------------------------------------------------------------------------------- */

@@ -77,3 +77,28 @@ for (const trouble of TROUBLES) {
     if (trouble === 'outage and compaction') assert.match(log.join(), /restarting the copy/);
   });
 }
+
+test('[safety] a write whose response waits for the disk until a new copy is complete is in that copy', async (t) => {
+  const { cluster, faults, run, start, until } = await edge(t);
+  faults.delay_ms = STEP_MS;
+  const { store, site, becomes } = await start('copying');
+  const hold = (owner: object, name: string) => {
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    const methods = owner as Record<string, (...given: unknown[]) => unknown>;
+    const real = methods[name]?.bind(owner);
+    const { mock } = t.mock.method(methods, name, (...given: unknown[]) => promise.then(() => real?.(...given)));
+    return { release, isReached: () => mock.callCount() > 0 };
+  };
+  const copy = hold(store, 'beginCopy');
+  const contact = hold(store.file, 'forgetContact');
+  const changes = hold(store, 'apply');
+  await until(copy.isReached);
+  const missing = site.put('/a/x').then(({ header }) => header.revision - store.revision);
+  await until(contact.isReached);
+  copy.release();
+  await becomes('following');
+  contact.release();
+  await cluster.advance(STEP_MS);
+  changes.release();
+  assert.equal(await run(missing), 0);
+});
