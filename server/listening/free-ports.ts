@@ -1,4 +1,5 @@
 /** Finds ports of the loopback interface that nothing listens on. */
+import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import { realRandom } from '../system/clock.js';
 import { portState } from './listen.js';
@@ -9,9 +10,30 @@ import { portState } from './listen.js';
  */
 const SERVER_PORTS = { from: 20_000, to: 30_000 } as const;
 
-/** Finds consecutive ports that are free at this moment and not `promised`. */
-export const freePorts = (count: number, promised: readonly number[] = []): Promise<readonly number[]> =>
-  findFreePorts(count, () => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count), promised);
+/** Long enough for a server to start and listen. */
+const CLAIM_MS = 10_000;
+
+/** Finds consecutive ports that are free at this moment, not `promised`, and not just drawn by another process. */
+export async function freePorts(count: number, promised: readonly number[] = []): Promise<readonly number[]> {
+  const draw = (): number => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count);
+  for (;;) {
+    const ports = await findFreePorts(count, draw, promised);
+    const claims = await Promise.all(ports.map(claim));
+    if (claims.every(Boolean)) return ports;
+  }
+}
+
+/**
+ * A port looks free until its server has started. So the UDP port of the same number is held for a while, which only
+ * one process can do, and which is not in the server's way. Resolves with false if it is held already.
+ */
+function claim(port: number): Promise<boolean> {
+  const socket = createSocket({ type: 'udp4', signal: AbortSignal.timeout(CLAIM_MS) }).unref();
+  return new Promise((resolve) => {
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'));
+    socket.bind(port, '127.0.0.1', () => resolve(true));
+  });
+}
 
 export const portsFrom = (first: number, count: number): readonly number[] =>
   Array.from({ length: count }, (_, index) => first + index);
