@@ -18,7 +18,7 @@ export async function freePorts(count: number, promised: readonly number[] = [])
   const draw = (): number => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count);
   for (;;) {
     const ports = await findFreePorts(count, draw, promised);
-    const claims = await Promise.all(ports.map(claim));
+    const claims = await Promise.all(ports.map(claimPort));
     if (claims.every(Boolean)) return ports;
   }
 }
@@ -27,7 +27,7 @@ export async function freePorts(count: number, promised: readonly number[] = [])
  * A port looks free until its server has started. So the UDP port of the same number is held for a while, which only
  * one process can do, and which is not in the server's way. Resolves with false if it is held already.
  */
-function claim(port: number): Promise<boolean> {
+export function claimPort(port: number): Promise<boolean> {
   const socket = createSocket({ type: 'udp4', signal: AbortSignal.timeout(CLAIM_MS) }).unref();
   return new Promise((resolve) => {
     socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'));

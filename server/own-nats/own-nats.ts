@@ -15,7 +15,7 @@ import { explainOwner } from '../options/file-owners.js';
 import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
 import { within } from '../system/clock.js';
 import { errorText } from '../errors/error-text.js';
-import { freePorts, problemOf } from '../listening/free-ports.js';
+import { claimPort, freePorts, problemOf } from '../listening/free-ports.js';
 import { checkListenable, type ListenAddress, listenAddressOf } from '../listening/listen.js';
 import { routeCertificates } from '../tls/certificate.js';
 import { keepTlsCurrent } from '../tls/tls-files.js';
@@ -180,7 +180,8 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
 async function lastLocalPort(files: OwnNatsFiles, taken: readonly number[]): Promise<number> {
   const { url } = Object(readJson(files.client)) as Partial<ClientAccess>;
   const port = Number(URL.parse(url ?? '')?.port ?? 0);
-  return port === 0 || taken.includes(port) || (await problemOf(port)) ? 0 : port;
+  if (port === 0 || taken.includes(port) || (await problemOf(port))) return 0;
+  return (await claimPort(port)) ? port : 0;
 }
 
 async function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): Promise<void> {
