@@ -71,7 +71,7 @@ export const blindSlips: readonly BlindSlip[] = [
     within: 'actors/watch-hub/fan-out.ts',
     right: 'event.kv.mod_revision >= wantedFrom',
     wrong: 'event.kv.mod_revision > wantedFrom',
-    caughtBy: 'replica/outages.test.ts',
+    caughtBy: 'actors/watch-hub/start-revisions.test.ts',
   },
   {
     name: 'a read does not wait for the write sent just before it',
