@@ -23,8 +23,8 @@ const hiddenOf = (selector: string): string => `(() => {
     const { left, right, top, bottom } = element.getBoundingClientRect();
     const name = element.textContent.slice(0, 30) + ' at ' + [left, top, right, bottom].map(Math.round);
     if (left < 0 || top < 0 || right > innerWidth || bottom > innerHeight) return [name + ' is out of the window'];
-    // A text that wraps has a box for each line.
-    const spots = [...element.getClientRects()].flatMap(({ x, y, width, height }) =>
+    // A text has a box for each line and each piece. That of a lone space is too narrow for the spots.
+    const spots = [...element.getClientRects()].filter(({ width }) => width > 8).flatMap(({ x, y, width, height }) =>
       [[x + 4, y + 4], [x + width - 4, y + height - 4], [x + width / 2, y + height / 2]]);
     const over = spots.map(([x, y]) => document.elementFromPoint(x, y)).find((each) => !element.contains(each));
     return over === undefined ? [] : [name + ' is under ' + (over?.className || over?.tagName)];
